@@ -175,19 +175,19 @@ class Story:
 
     def _part(self, one: str, other: str, seconds: float) -> None:
         """No message between two hosts; their connections break after a while, on each side at its own time."""
-        self.world.apart[frozenset((one, other))] = self.world.time + seconds
+        self.world.apart[frozenset((one, other))] = self.world.time, self.world.time + seconds
         for near, far in ((one, other), (other, one)):
             process = self.sim.process(near)
             for end in list(process.ends) if process is not None else ():
                 if end.far.name != far:
                     continue
                 if end.silence_s is not None:
-                    self.world.after(end.silence_s + self.random.random(), partial(self._silent, end))
+                    self.world.after(seconds, partial(self._count_silent, end))
                 elif seconds > 2:
                     self.world.after(self.random.random() * min(10.0, seconds), end.lose)
 
-    def _silent(self, end: End) -> None:
-        self.sim.counts["silent host"] += end.notice_silence()
+    def _count_silent(self, end: End) -> None:
+        self.sim.counts["silent host"] += end.silent
 
     def _flap(self, name: str) -> None:
         """Its connections break, and stand again at once, a few times."""

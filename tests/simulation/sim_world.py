@@ -156,7 +156,8 @@ class World:
         self.trace: list[str] = []
         self._numbers = itertools.count()
         self._agenda: list[tuple[float, int, Callable[[], None]]] = []
-        self.apart: dict[frozenset[str], float] = {}  # names of two processes that hear nothing of each other, and until when
+        # Names of two processes that hear nothing of each other; since when, and until when.
+        self.apart: dict[frozenset[str], tuple[float, float]] = {}
 
     def at(self, when: float, function: Callable[[], None]) -> None:
         heapq.heappush(self._agenda, (when, next(self._numbers), function))
@@ -212,7 +213,7 @@ class World:
 
     def separated(self, one: str, other: str) -> float:
         """Until when two processes hear nothing of each other."""
-        return self.apart.get(frozenset((one, other)), 0.0)
+        return self.apart.get(frozenset((one, other)), (0.0, 0.0))[1]
 
     def close(self) -> None:
         for process in (*self.processes, *self.graves):
@@ -237,13 +238,14 @@ class End:
     def watch_silence(self, silence_s: float) -> None:
         self.silence_s = silence_s
 
-    def notice_silence(self) -> bool:
-        """The kernel ends the connection if nothing has come from the other side for so long; return whether it did."""
-        if self.process.world.separated(self.process.name, self.far.name) <= self.process.world.time or self.closed:
-            return False
+    def unheard_s(self) -> float:
+        world = self.process.world
+        since, until = world.apart.get(frozenset((self.process.name, self.far.name)), (0.0, 0.0))
+        return world.time - since if world.time < until else 0.0
+
+    def give_up(self) -> None:
         self.silent = True
-        self.lose()
-        return True
+        self.close()
 
     def send(self, message: Message) -> bool:
         if self.closed or self.lost or self.process.dead:
