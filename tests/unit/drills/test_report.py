@@ -104,6 +104,10 @@ def test_what_a_lost_worker_costs_is_not_told_by_a_leader_that_stayed() -> None:
     for led, name in ((0.0, "max_job_stall_s"), (3.1, "max_failover_s")):
         told = main_check(made("worker_power_cut", checks=[check(value=led), stall]) | {"group": "workers"})
         assert told and told["name"] == name
+    # What the job fetched from the lost host takes Spark's own time.
+    lost = check("max_lost_tasks_s", "until lost tasks ran elsewhere", 2.9)
+    told = main_check(made("worker_power_cut", checks=[stall, lost]) | {"group": "workers"})
+    assert told == lost
 
 
 def test_every_group_of_the_catalogue_has_its_telling_checks() -> None:
