@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import logging
 import os
 import sys
@@ -9,6 +10,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NoReturn
 
 FENCE = "--fence"
+#: New objects after which a master looks for garbage. Python's 700 are ten requests under way: these would be looked through again and
+#: again, count as old, and so bring on passes over the whole cluster.
+YOUNG_OBJECTS = 20_000
 MASTER_HELP = """usage: sparkd master [-h HOST] [-p PORT] [--webui-port PORT] [--properties-file FILE] [--fence]
 
 Runs a master until SIGTERM, which hands over. With --fence a second process removes its latch as soon as it is dead. Reads spark-env.sh
@@ -27,6 +31,7 @@ def _log(environ: Mapping[str, str]) -> None:
     logging.basicConfig(level=level, stream=sys.stderr, format="%(asctime)s %(levelname)s %(message)s")
     # No line shows these, and looking them up for each of a thousand lines a second costs.
     logging.logThreads = logging.logProcesses = logging.logMultiprocessing = False
+    logging._srcfile = None  # nor the caller's file (Logging HOWTO, Optimization)
     logging.getLogger("kazoo").setLevel(logging.WARNING)
     logging.getLogger("aiohttp.access").setLevel(logging.WARNING)
 
@@ -73,6 +78,7 @@ def master(argv: Sequence[str]) -> int:
         start_fence_process(settings.recovery.latch_record, settings.recovery.zookeeper_secret)
     from ..run_master import run_master
 
+    gc.set_threshold(YOUNG_OBJECTS)
     _to_its_end(run_master(settings))
 
 

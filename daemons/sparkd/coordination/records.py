@@ -49,8 +49,9 @@ def _sum(kind: str, record_id: str, order: int, body: bytes) -> str:
 def encode(kind: str, record_id: str, order: int, record: Record | bytes) -> bytes:
     """Return the record's bytes. record: itself, or its JSON. Raises RecordTooLarge, and ValueError or TypeError for what is not JSON."""
     body = record if isinstance(record, bytes) else json.dumps(record, separators=(",", ":"), allow_nan=False).encode()
-    head = {"format": FORMAT, "kind": kind, "id": record_id, "order": order, "sha256": _sum(kind, record_id, order, body)}
-    raw = json.dumps(head, separators=(",", ":")).encode() + b"\n" + body + b"\n"
+    checksum = _sum(kind, record_id, order, body)
+    head = f'{{"format":{FORMAT},"kind":{_quoted(kind)},"id":{_quoted(record_id)},"order":{order},"sha256":"{checksum}"}}'
+    raw = b"%b\n%b\n" % (head.encode(), body)
     if len(raw) - len(body) > HEAD_LIMIT:
         raise RecordTooLarge(f"an id of {len(record_id)} characters")
     if len(raw) > RECORD_LIMIT:

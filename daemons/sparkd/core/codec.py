@@ -124,7 +124,7 @@ def _encoder(cls: type) -> _Encoder:
     return run
 
 
-_CONTAINERS = (str, tuple, list, dict, bytes, types.MappingProxyType)
+_CONTAINERS = frozenset((str, tuple, list, dict, bytes, types.MappingProxyType))
 
 
 def _empty_default(item: dataclasses.Field[Any]) -> bool:

@@ -7,6 +7,7 @@ every answer is a message of the protocol, and a validation that fails says whic
 
 from __future__ import annotations
 
+import asyncio
 import json
 import os
 import re
@@ -50,6 +51,7 @@ _OTHER_MESSAGES = frozenset(
 #: DriverEnvironment.HOST_SPECIFIC_ENV_VARS: what is true on the submitter's host only.
 _HOST_SPECIFIC = frozenset(("SPARK_LOCAL_IP", "SPARK_LOCAL_HOSTNAME"))
 _SPARK_SUBMIT = "org.apache.spark.deploy.SparkSubmit"
+_CORES = Whole(1, INT_MAX)
 _MEMORY_DEFAULT_MB = 1024  # ClientArguments.DEFAULT_MEMORY
 
 
@@ -187,7 +189,7 @@ def describe(submission: Submission, face: MasterFace, environ: Mapping[str, str
             ),
             class_path=_paths(given.get("spark.driver.extraClassPath", "")),
             library_path=_paths(given.get("spark.driver.extraLibraryPath", "")),
-            cores=_property(given, "spark.driver.cores", Whole(1, INT_MAX), 1),
+            cores=_property(given, "spark.driver.cores", _CORES, 1),
             memory_mb=_property(given, "spark.driver.memory", memory_mb, _MEMORY_DEFAULT_MB),
             supervise=_property(given, "spark.driver.supervise", boolean, False),
             resource_amounts=asked_by(given),
@@ -221,12 +223,12 @@ def _substituted(value: str, environ: Mapping[str, str]) -> str:
 
 
 def _paths(text: str) -> tuple[str, ...]:
-    return tuple(part for part in text.split(":") if part)
+    return tuple(filter(None, text.split(":")))
 
 
 def split_command(text: str) -> list[str]:
     """Split as Utils.splitCommandString: a backslash escapes in double quotes only; an open quote ends with the text."""
-    return split(text, escaping=('"',), blank=" \t\r\n".__contains__)
+    return split(text, escaping=('"',), blank=" \t\r\n".__contains__) if text else []
 
 
 def message(action: str, status: int = 200, **fields: Json) -> web.Response:
@@ -245,6 +247,8 @@ _AS_JACKSON = json.JSONEncoder(ensure_ascii=False).encode
 
 
 def _value(value: Json) -> str:
+    if isinstance(value, bool):  # for all but strings the encoder builds itself anew
+        return "true" if value else "false"
     if isinstance(value, list):
         return f"[ {', '.join(json.dumps(item) for item in value)} ]"
     return _AS_JACKSON(value)
@@ -295,15 +299,19 @@ class Submissions:
             return reply
         return await handler(self, request, parts[3] if len(parts) > 3 else "")
 
-    async def create(self, request: web.Request, _: str) -> web.Response:
+    async def create(self, request: web.Request, _: str = "") -> web.Response:
         """Submit a driver. A request is judged before a standby refuses it, as Spark does it."""
         action = "CreateSubmissionResponse"
         unknown: list[str] = []
         try:
             body = await read_body(request, self.face.settings.rest.max_body_bytes)
+            # Requests that came together take each step together: its code is then in the CPU's caches.
+            await asyncio.sleep(0)
             submission = Submission(parse_json(body))
             unknown = submission.unknown
-            answer = await self.face.submit(describe(submission, self.face, self._environ))
+            description = describe(submission, self.face, self._environ)
+            await asyncio.sleep(0)
+            answer = await self.face.submit(description)
         except BadBody as refusal:
             if refusal.status == 400:
                 return error(f"Malformed request: {refusal}")
@@ -402,4 +410,7 @@ _VERBS = {
 
 def add_submissions(app: web.Application, face: MasterFace) -> None:
     """Take everything that no other route of the app takes: add it last."""
-    app.router.add_route("*", "/{path:.*}", Submissions(face).answer)
+    submissions = Submissions(face)
+    # The next route takes these, too, but is found last, and by a pattern.
+    app.router.add_post(f"/{VERSION}/submissions/create", submissions.create)
+    app.router.add_route("*", "/{path:.*}", submissions.answer)

@@ -109,7 +109,7 @@ def define(bench: Bench) -> dict[str, Row | None]:
         ),
         "outage": bench.row("outage", "driver exits 0 while nobody leads: FINISHED and ran once, of 3", unit="of 3", min_bound=3),
         "rate-4": bench.row("rate-4", "durable submissions, 4 clients", unit="/s"),
-        "rate-64": bench.row("rate-64", "durable submissions, 64 clients", unit="/s", min_bound=1000),
+        "rate-64": bench.row("rate-64", "durable submissions, 64 clients", unit="/s", min_bound=3000),
         "memory": bench.row("memory", "idle leader's memory", unit="MB", max_bound=70),
         "start": bench.row("start", "exec of a master to its first page", median_bound=1.0),
         "first-executor": bench.row("first-executor", "a driver's first word until its first executor runs", not_slower=True),
