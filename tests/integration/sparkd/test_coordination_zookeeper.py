@@ -265,9 +265,8 @@ def test_an_ensemble_that_is_not_there_is_waited_for(zookeeper_jars: Path, tmp_p
         master = Master("a")
         engine = ZookeeperEngine(RecoverySettings(mode="ZOOKEEPER", zookeeper_url=servers.connect, session_timeout_s=2.0))
         master.engine = engine
-        began = time.monotonic()
         await engine.start(master.address, master)
-        assert time.monotonic() - began < 1
+        assert "waiting_for_zookeeper" not in caplog.text, "its start has waited"
         await asyncio.sleep(2.5)
         assert master.heard == []
         assert [record.getMessage() for record in caplog.records if "waiting_for_zookeeper" in record.getMessage()]

@@ -10,6 +10,7 @@ import os
 import shutil
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Callable, Coroutine
 from pathlib import Path
@@ -138,10 +139,13 @@ def test_the_files_of_records_follow_the_journal(tmp_path: Path, monkeypatch: py
 def test_commits_go_on_while_files_are_written_slowly(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(directory, "CHECKPOINT_BYTES", 1000)
     replace = files.replace
+    writing, go_on = threading.Event(), threading.Event()
 
     def slow(*arguments: Any, **named: Any) -> None:
         if "records" in str(arguments[0]):
-            time.sleep(0.05)
+            writing.set()
+            go_on.wait(60)
+            go_on.set()
         replace(*arguments, **named)
 
     monkeypatch.setattr(files, "replace", slow)
@@ -150,10 +154,10 @@ def test_commits_go_on_while_files_are_written_slowly(tmp_path: Path, monkeypatc
         a = await lead(tmp_path)
         for number in range(100):
             await a.store(f"r{number}", ("driver", f"d{number}", {"text": "x" * 200}))
-        await asyncio.sleep(0.7)  # by now they are being written
-        began = time.monotonic()
+        assert await asyncio.to_thread(writing.wait, 60)
         await a.store("now", ("driver", "now", {}))
-        assert time.monotonic() - began < 2
+        assert not go_on.is_set(), "a commit has waited for the files"
+        go_on.set()
         await a.engine.close()
         b = await lead(tmp_path, "b")
         assert len((await b.engine.load()).records) == 101

@@ -1,4 +1,4 @@
-"""The parts of kazoo that impatient.py lays hands on: that they are there, and that a silent server costs little."""
+"""The parts of kazoo that kazoo_client.py lays hands on: that they are there, and that a silent server costs little."""
 
 from __future__ import annotations
 
@@ -121,14 +121,18 @@ def test_a_silent_server_costs_little_and_the_negotiated_session_is_known(
     bad: Server = request.getfixturevalue(first)
     monkeypatch.setattr("random.shuffle", lambda hosts: None)  # the bad one is tried first
     client = Client(f"{bad.endpoint},{speaking.endpoint}", 8.0)
+    as_it_comes = KazooClient(f"{bad.endpoint},{speaking.endpoint}", 8.0, randomize_hosts=False)
     began = time.monotonic()
     try:
+        theirs = as_it_comes.start_async()
         assert client.start().wait(20)
-        assert 0.9 < time.monotonic() - began < 3, "an eighth of the session; kazoo as it comes: 8 s for a deaf host, 4 s for a silent one"
+        assert time.monotonic() - began > 0.9, "an eighth of the session"
+        assert not theirs.is_set(), "kazoo as it comes waits 8 s for a deaf host, 4 s for a silent one"
         assert client.session_s == 4.0
         assert client.session_id == 0x1234
         assert client.server == speaking.endpoint
     finally:
+        as_it_comes._stopped.set()
         client.connection.drop()
         threading.Thread(target=client.stop, daemon=True).start()
 

@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import socket
 import threading
-import time
 from collections import Counter
 from typing import Any
 
@@ -113,12 +112,13 @@ def test_who_holds_most_of_unfinished_frames_is_dropped_for_others(monkeypatch: 
 
 
 def test_names_that_dns_does_not_answer_for_keep_no_threads_of_others(monkeypatch: pytest.MonkeyPatch) -> None:
-    release = threading.Event()
+    release, answered = threading.Event(), threading.Event()
     real = socket.getaddrinfo
 
     def lookup(host: Any, *rest: Any, **more: Any) -> Any:
         if isinstance(host, str) and host.startswith("silent"):
-            release.wait(10)
+            release.wait(60)
+            answered.set()
             raise OSError("no such host")
         if host == "two":
             return [*real("127.0.0.2", *rest, **more), *real("127.0.0.1", *rest, **more)]
@@ -131,8 +131,7 @@ def test_names_that_dns_does_not_answer_for_keep_no_threads_of_others(monkeypatc
         peer.close()
         dials = [asyncio.create_task(world.other.dial(Address(f"silent{n}", 1), OLD, 0.3)) for n in range(60)]
         await asyncio.sleep(0.05)
-        begun = time.monotonic()
-        assert await asyncio.to_thread(lambda: 7) == 7 and time.monotonic() - begun < 1.0
+        assert not await asyncio.to_thread(answered.is_set), "it has waited for the thread of a lookup"
         assert all(isinstance(found, TimeoutError) for found in await asyncio.gather(*dials, return_exceptions=True))
         release.set()
 
