@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import sys
 from pathlib import Path
 
-from hypothesis import settings
+from hypothesis import HealthCheck, settings
 
 ROOT = Path(__file__).resolve().parent.parent
 
@@ -16,6 +17,9 @@ for folder in (ROOT / "collections", ROOT / "daemons", ROOT / "tests" / "unit"):
 # Ansible's programs would take an installed collection first.
 os.environ["ANSIBLE_COLLECTIONS_PATH"] = str(ROOT / "collections")
 
+# Each pass of the garbage collector looks at thousands of collected tests.
+gc.set_threshold(50_000)
+
 # How long an example takes says how busy the machine is, nothing of what is tested.
-settings.register_profile("spark-ha", deadline=None)
+settings.register_profile("spark-ha", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("spark-ha")

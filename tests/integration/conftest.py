@@ -20,6 +20,18 @@ from missing import missing
 
 #: Lines of each log, and characters of a line.
 LOG_LINES, LINE_LENGTH = 25, 300
+#: JVMs of tests live for seconds: the optimizing compiler, checks of Spark's byte code and faults of small pages are most of their cost.
+BRIEF_JVMS = (
+    "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+UseTransparentHugePages -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote"
+)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def brief_jvms() -> Iterator[None]:
+    """For every JVM, whoever starts it."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("JAVA_TOOL_OPTIONS", BRIEF_JVMS, prepend=" ")
+        yield
 
 
 @pytest.hookimpl(wrapper=True)

@@ -3,9 +3,14 @@
 Each module that Ansible runs brings that code as source in an archive, and compiles it: half of the time of a module that does little.
 """
 
+import atexit
+import gc
 import sys
 from importlib.machinery import PathFinder
 
+# What these programs import is no garbage, and they end soon.
+gc.set_threshold(100_000)
+atexit.register(gc.freeze)
 installed = PathFinder.find_spec("ansible")
 
 

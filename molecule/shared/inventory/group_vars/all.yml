@@ -16,8 +16,8 @@ spark_daemon_memory: 384m
 spark_worker_cores: 4
 spark_worker_memory: 3g
 zookeeper_heap: 128m
-# JVMs that live for minutes: the optimizing compiler would be half of what they cost.
-zookeeper_java_opts: &quick -XX:TieredStopAtLevel=1
+# JVMs that live for minutes: the optimizing compiler and checks of byte code would be most of what they cost.
+zookeeper_java_opts: &quick -XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote
 spark_environment:
   SPARK_MASTER_OPTS: *quick
   SPARK_WORKER_OPTS: *quick
