@@ -18,6 +18,7 @@ from kazoo import exceptions
 from kazoo.security import OPEN_ACL_UNSAFE
 
 from .kazoo_client import Client
+from .lease import MOST_SHARE
 from .waiting import settle, wait_until_set
 
 log = logging.getLogger(__name__)
@@ -178,7 +179,7 @@ class Bridge:
     async def call(self, name: str, *arguments: Any, timeout_s: float | None = None, **named: Any) -> Any:
         """Call an *_async method of kazoo and wait for its answer. Raises BridgeError.
 
-        A server that does not answer within timeout_s (half a session when not given) is left.
+        A server that does not answer within timeout_s (MOST_SHARE of a session when not given) is left.
         """
         if not self.connected or self._closed:
             raise NotConnected("not connected to ZooKeeper")
@@ -195,7 +196,7 @@ class Bridge:
         self._to_loop(settle, future, None if error else result.value, error)
 
     async def _wait(self, future: asyncio.Future[Any], name: str, timeout_s: float | None) -> Any:
-        limit = self.session_s / 2 if timeout_s is None else timeout_s
+        limit = MOST_SHARE * self.session_s if timeout_s is None else timeout_s
         future.add_done_callback(_seen)
         done, _ = await asyncio.wait([future], timeout=limit)
         if not done:

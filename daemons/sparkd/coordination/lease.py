@@ -14,9 +14,13 @@ LEASE_SHARE = 0.75
 #: A leader renews this often, as a part of the session.
 RENEWAL_SHARE = 0.1
 #: A renewal that takes longer than this part of the session means a server that is gone: another one is tried. Where all are slow, that
-#: would only make it worse: so one has twice the time that the last answer took, and more after each that did not come, up to MOST_SHARE.
+#: would only make it worse: so one has more time after slow answers, and after each that did not come, up to MOST_SHARE.
 PATIENCE_SHARE = 0.25
-MOST_SHARE = 0.5
+MOST_SHARE = 0.6
+#: A write passes between servers four times: what held the last one up once may hold the next one up as often.
+HOPS = 4
+#: What each answer leaves of the time that was added: slow servers have quick moments.
+KEPT_SHARE = 0.95
 
 
 def length(session_s: float) -> float:
@@ -36,11 +40,11 @@ class Patience:
 
     def answered(self, took_s: float) -> None:
         """Note an answer."""
-        self._more_s = 2 * took_s
+        self._more_s = max(HOPS * took_s, KEPT_SHARE * self._more_s)
 
     def unanswered(self, after_s: float) -> None:
         """Note that none came in time."""
-        self._more_s = 1.5 * after_s
+        self._more_s = max(1.5 * after_s, self._more_s)
 
 
 @dataclass(frozen=True, slots=True)

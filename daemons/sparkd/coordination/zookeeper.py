@@ -201,28 +201,32 @@ class ZookeeperEngine(TransactionStore):
     async def _renew(self) -> None:
         """Write the own latch every so often, and after a reconnection: a leader for its lease, a standby to know its server alive."""
         patience = lease.Patience()
-        while not self._closed:
-            bridge = self._zk()
-            period = bridge.session_s * (lease.RENEWAL_SHARE if self._term else lease.PATIENCE_SHARE)
-            await wait_until_set(self._beat, period)
-            self._beat.clear()
-            latch, bridge = self._latch, self._zk()
-            if not latch or not bridge.connected:
-                continue
-            sent, allowed_s = self.clock(), patience.allowed(bridge.session_s)
-            try:
-                await bridge.set(latch, self._latch_data, timeout_s=allowed_s)
-            except NoNode:
-                self._latch_gone(latch)
-            except NotConnected:
-                continue
-            except Unanswered:
-                patience.unanswered(allowed_s)
-            except BridgeError as error:
-                self._say(f"event=renewal_refused why={str(error)!r}")
-            else:
-                patience.answered(self.clock() - sent)
-                self._renewed(latch, sent)
+        # None waits for the answer to the one before: a lease would have to outlast two slow writes instead of one.
+        async with asyncio.TaskGroup() as renewals:
+            while not self._closed:
+                period = self._zk().session_s * (lease.RENEWAL_SHARE if self._term else lease.PATIENCE_SHARE)
+                await wait_until_set(self._beat, period)
+                self._beat.clear()
+                renewals.create_task(self._renew_once(patience))
+
+    async def _renew_once(self, patience: lease.Patience) -> None:
+        latch, bridge = self._latch, self._zk()
+        if not latch:
+            return
+        sent, allowed_s = self.clock(), patience.allowed(bridge.session_s)
+        try:
+            await bridge.set(latch, self._latch_data, timeout_s=allowed_s)
+        except NoNode:
+            self._latch_gone(latch)
+        except NotConnected:
+            pass
+        except Unanswered:
+            patience.unanswered(allowed_s)
+        except BridgeError as error:
+            self._say(f"event=renewal_refused why={str(error)!r}")
+        else:
+            patience.answered(self.clock() - sent)
+            self._renewed(latch, sent)
 
     def _lease_session_s(self) -> float:
         """Return the session timeout that the lease is a part of: never more than what the latch promises to standbys."""

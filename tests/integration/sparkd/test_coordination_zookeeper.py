@@ -429,3 +429,20 @@ def test_a_paused_leader_is_none_with_its_first_word(place: ZookeeperWorld, tmp_
             child.end()
 
     place.run(steps)
+
+
+def test_a_renewal_does_not_wait_for_the_answer_to_the_one_before(place, monkeypatch):
+    async def steps():
+        bridge = (await place.leader("a")).engine._zk()
+        write, both = bridge.set, asyncio.Barrier(2)
+        overlapped = asyncio.Event()
+
+        async def answered_with_the_next(*arguments, **named):
+            await write(*arguments, **named)
+            await both.wait()
+            overlapped.set()
+
+        monkeypatch.setattr(bridge, "set", answered_with_the_next)
+        assert await asyncio.wait_for(overlapped.wait(), 30)
+
+    place.run(steps)

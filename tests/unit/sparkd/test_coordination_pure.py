@@ -237,11 +237,19 @@ def test_where_all_servers_are_slow_none_is_left_for_it() -> None:
     patience.unanswered(1.0)
     assert patience.allowed(4.0) == 1.5
     patience.unanswered(1.5)
-    assert patience.allowed(4.0) == 2.0, "half a session at most: the lease is three quarters"
-    patience.answered(0.9)
-    assert patience.allowed(4.0) == 1.8
+    patience.unanswered(2.25)
+    assert patience.allowed(4.0) == 2.4, "it must end before the lease does"
+
+
+def test_one_quick_answer_of_slow_servers_does_not_end_the_patience() -> None:
+    patience = lease.Patience()
+    patience.answered(0.2)
+    assert patience.allowed(1.5) == 0.8
     patience.answered(0.01)
-    assert patience.allowed(4.0) == 1.0
+    assert patience.allowed(1.5) == 0.76
+    for _ in range(15):
+        patience.answered(0.01)
+    assert patience.allowed(1.5) == 0.375
 
 
 def test_a_leader_is_silent_when_its_lease_must_be_over() -> None:
