@@ -11,7 +11,7 @@ import asyncio
 import json
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
 from aiohttp import web
@@ -398,7 +398,7 @@ class Submissions:
         return message("ReadyzResponse", message="", success=True)
 
 
-_VERBS = {
+_VERBS: Mapping[str, tuple[str, Callable[[Submissions, web.Request, str], Awaitable[web.Response]]]] = {
     "create": ("POST", Submissions.create),
     "kill": ("POST", Submissions.kill),
     "killall": ("POST", Submissions.kill_all),
