@@ -22,7 +22,7 @@ from collections.abc import Callable, Sequence
 from ..clock import boot_s
 from ..core.values import Epoch
 from ..settings import RecoverySettings
-from ..tasks import lasting
+from ..tasks import Tasks, lasting
 from . import epoch as marks
 from . import founding, history, latchrecord, layout, lease
 from . import zookeeper_setup as setup
@@ -202,12 +202,15 @@ class ZookeeperEngine(TransactionStore):
         """Write the own latch every so often, and after a reconnection: a leader for its lease, a standby to know its server alive."""
         patience = lease.Patience()
         # None waits for the answer to the one before: a lease would have to outlast two slow writes instead of one.
-        async with asyncio.TaskGroup() as renewals:
+        renewals = Tasks("renewals")
+        try:
             while not self._closed:
                 period = self._zk().session_s * (lease.RENEWAL_SHARE if self._term else lease.PATIENCE_SHARE)
                 await wait_until_set(self._beat, period)
                 self._beat.clear()
-                renewals.create_task(self._renew_once(patience))
+                renewals.spawn(self._renew_once(patience))
+        finally:
+            renewals.cancel()
 
     async def _renew_once(self, patience: lease.Patience) -> None:
         latch, bridge = self._latch, self._zk()

@@ -18,6 +18,8 @@ log = logging.getLogger(__name__)
 
 #: Looks for silent hosts in the time that they may be silent.
 LOOKS = 10
+#: The kernel asks an idle peer for a sign of life after a second at the earliest; it has another one to answer.
+LEAST_SILENCE_S = 2.0
 
 
 class WorkerListener(Protocol):
@@ -57,8 +59,8 @@ class WorkerSessions:
     """All connections of workers to this master."""
 
     def __init__(self, listener: WorkerListener, silence_s: float = SILENCE_S) -> None:
-        """silence_s: until the connection of a worker whose host is silent ends."""
-        self._listener, self._silence_s = listener, silence_s
+        """silence_s: until the connection of a worker whose host is silent ends; LEAST_SILENCE_S at least."""
+        self._listener, self._silence_s = listener, max(silence_s, LEAST_SILENCE_S)
         self._all: set[_Session] = set()
         self._registered: dict[str, _Session] = {}
         self._looking: asyncio.TimerHandle | None = None
@@ -103,7 +105,8 @@ class WorkerSessions:
         self._looking = None
         if asyncio.get_running_loop().time() <= latest:
             for session in self._all:
-                if session.connection.unheard_s() >= self._silence_s:
+                if (unheard_s := session.connection.unheard_s()) >= self._silence_s:
+                    log.warning("event=host_silent peer=%s for_s=%.1f", session.connection.peer, unheard_s)
                     session.connection.give_up()
         if self._all:
             self._look_later()

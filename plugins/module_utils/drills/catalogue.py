@@ -87,7 +87,7 @@ DEFAULTS: Mapping[str, Bounds] = {
         "max_step_down_s": _session(0),
         # From the start of the first master, or of the quorum, to its first ALIVE.
         "max_led_again_s": 3,
-        # The kernel looks once a second whether a host answers.
+        # The leader tells the application, whose next executor may have to finish a task first.
         "max_lost_tasks_s": Timeout(2, silence_timeouts=1),
     },
     APACHE: {

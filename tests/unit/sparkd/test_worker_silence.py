@@ -10,6 +10,7 @@ from master_world import World, run, until
 from sparkd.master import Master
 from sparkd.rpc import messages as msg
 from sparkd.rpc.control import Connection
+from sparkd.rpc.server import WorkerSessions
 
 
 def test_the_kernel_tells_when_a_peer_was_last_heard() -> None:
@@ -26,6 +27,19 @@ def test_the_kernel_tells_when_a_peer_was_last_heard() -> None:
         worker.links[0].abort()
         await until(lambda: not leader._sessions._all, "it is gone")
         assert session.connection.unheard_s() == 0.0
+
+    run(test)
+
+
+def test_an_idle_worker_outlasts_the_shortest_timeout(monkeypatch):
+    monkeypatch.setattr("sparkd.master.WorkerSessions", lambda master, _: WorkerSessions(master, 1.0))
+    monkeypatch.setattr("sparkd.rpc.server.LOOKS", 200)  # so that one falls between the first second and the kernel's question
+
+    async def test(world):
+        leader = await world.leading()
+        await (await world.worker(leader)).register()
+        await asyncio.sleep(3.5)
+        assert leader._sessions.send("w1", msg.Standby(None))
 
     run(test)
 
