@@ -34,6 +34,10 @@ drill_recover_timeout_s: 600
 drill_newcomer_timeout_s: 600
 drill_undo_after_s: 1200
 drill_lifetime_s: 2400
+# Each submission is a start of Python: on a busy machine more of them pile up and slow all else. However many there were, all are listed.
+drill_submit_interval_s: 2
+spark_daemon_properties:
+  spark.deploy.retainedDrivers: 2000
 
 # What is to run on each host.
 services: >-
