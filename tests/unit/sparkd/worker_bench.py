@@ -25,7 +25,7 @@ from sparkd.worker import Worker
 T = TypeVar("T")
 
 SECRET = b"a cluster secret for tests"
-PATIENCE_S = 60.0  # bounds a wait that should take milliseconds; a loaded machine is slow
+PATIENCE_S = 20.0  # bounds a wait that should take milliseconds; a loaded machine is slow
 
 
 def settings(work_dir: Path, *ports: int, **other: object) -> WorkerSettings:

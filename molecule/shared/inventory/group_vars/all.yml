@@ -16,7 +16,7 @@ spark_daemon_memory: 384m
 spark_worker_cores: 4
 spark_worker_memory: 3g
 zookeeper_heap: 128m
-# JVMs that live for minutes: the optimizing compiler and checks of byte code would be most of what they cost.
+# JVMs that live for minutes: they do without the optimizing compiler and checks of byte code.
 zookeeper_java_opts: &quick -XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote
 spark_environment:
   SPARK_MASTER_OPTS: *quick
@@ -34,8 +34,7 @@ drill_recover_timeout_s: 600
 drill_newcomer_timeout_s: 600
 drill_undo_after_s: 1200
 drill_lifetime_s: 2400
-# Each submission is a start of Python: on a busy machine more of them pile up and slow all else. However many there were, all are listed.
-drill_submit_interval_s: 2
+# A drill on a busy machine makes more than 200 submissions, and looks for each in the leader's list.
 spark_daemon_properties:
   spark.deploy.retainedDrivers: 2000
 
