@@ -17,7 +17,7 @@ requirements:
   - named in callbacks_enabled of ansible.cfg
 """
 
-#: New objects after which Python looks for garbage, instead of 700. Most tasks make fewer.
+#: New objects after which Python looks for garbage, instead of 700.
 YOUNG_OBJECTS = 100_000
 
 

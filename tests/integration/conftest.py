@@ -20,7 +20,7 @@ from missing import missing
 
 #: Lines of each log, and characters of a line.
 LOG_LINES, LINE_LENGTH = 25, 300
-#: JVMs of tests live for seconds: the optimizing compiler, checks of Spark's byte code and faults of small pages are most of their cost.
+#: JVMs of tests live for seconds: they do without the optimizing compiler and checks of Spark's byte code, and take large pages.
 BRIEF_JVMS = (
     "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+UseTransparentHugePages -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote"
 )
