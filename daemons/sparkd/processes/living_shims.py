@@ -35,12 +35,13 @@ def mend(layout: Layout) -> frozenset[Path]:
 
 
 def revive(control: Path) -> bool:
-    """Restore the files of one run if its shim lives: they may be under deletion at this moment. Raises OSError."""
+    """Tell whether a run's shim lives, and restore its files: they may be under deletion at this moment. Raises OSError."""
     lock = os.path.join(os.path.realpath(control), "lock")  # noqa: PTH118 as the kernel writes it
     for pid in _shims(control.parent):
         for held, leads_to in _open_files(pid):
-            if leads_to in (lock, f"{lock} (deleted)") and not _same(control / "lock", held):
-                _complete(control, pid, held)
+            if leads_to in (lock, f"{lock} (deleted)"):
+                if not _same(control / "lock", held):
+                    _complete(control, pid, held)
                 return True
     return False
 

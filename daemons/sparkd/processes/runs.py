@@ -9,7 +9,7 @@ started.json is durable:
                             was on its way sees it. The same attempt may then be started in a new control directory
   lock free, nothing        somebody deleted the files, and it may have run: LOST. launch.json and spec.json are older than started.json:
                             whoever deletes by age, or everything, deletes them, too, and what is missing beside them never was
-Where a shim lives whose files were deleted, living_shims.py has put them back before anybody looks. `lock` is a link into /proc then, and
+Where a shim lives whose files were deleted, living_shims.py puts them back before the run is judged. `lock` is a link into /proc then, and
 pid and start time tell whether it lives.
 """
 
@@ -177,7 +177,7 @@ class Run:
             fields = shim.stat_fields(started.keeper_pid)
         except OSError:
             return False
-        return int(fields[19]) == started.keeper_start and fields[0] not in "ZX"
+        return int(fields[19]) == started.keeper_start and fields[0] not in "ZX" and started.boot_id == shim.boot_id()
 
     def _open(self) -> bool:
         """Open a handle of the shim, so that its pid cannot become another process's. False if it is gone."""
@@ -212,7 +212,7 @@ class Run:
     def _lock_is_free(self) -> bool:
         if (self.control / "lock").is_symlink():
             started = self._read_started()
-            return started is None or started.boot_id != shim.boot_id() or not self._alive(started)
+            return started is None or not self._alive(started)
         try:
             fd = os.open(self.control / "lock", os.O_RDWR)
         except FileNotFoundError:
@@ -243,10 +243,11 @@ class Run:
             if ended is not None:
                 return ended
             started = self._read_started()
+            # A lock that was deleted is free, too.
+            if revive(self.control) or (started is not None and self._alive(started)):
+                return None
             now_ms = wall_ms()
             if started is None:
-                if revive(self.control):
-                    return None
                 never = self.started is None and was_prepared(self.control.parent, self.control)
                 result: dict[str, object] = {"error": NEVER, "error_code": NEVER_STARTED} if never else {"lost": DELETED}
                 result["ended_ms"] = now_ms

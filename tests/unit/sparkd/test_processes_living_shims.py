@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from worker_bench import alive, ref, until
 
-from sparkd.processes import shim
+from sparkd.processes import runs, shim
 from sparkd.processes.control_dir import where
 from sparkd.processes.files import Layout, write_private
 from sparkd.processes.living_shims import mend
@@ -71,8 +71,8 @@ def test_whose_files_were_deleted_is_found_running_and_its_exit_is_known(tmp_pat
     asyncio.run(story())
 
 
-@pytest.mark.parametrize("left", [("spec.json",), ()])
-def test_whose_files_are_being_deleted_is_not_taken_for_one_that_never_was(tmp_path: Path, left: tuple[str, ...]) -> None:
+@pytest.mark.parametrize("left", [("spec.json", "started.json"), ("started.json",), ("spec.json",), ()])
+def test_whose_files_are_being_deleted_goes_on(tmp_path: Path, left: tuple[str, ...]) -> None:
     """Whoever deletes takes one file after the other, and the worker may look in between."""
 
     async def story() -> None:
@@ -81,6 +81,29 @@ def test_whose_files_are_being_deleted_is_not_taken_for_one_that_never_was(tmp_p
         for path in first.control.iterdir():
             if path.name not in left:
                 path.unlink()
+        again = Run(first.control)
+        assert await again.find() is None
+        (layout.process("driver-1", 1) / "go").touch()
+        assert (await again.wait()).code == 5
+
+    asyncio.run(story())
+
+
+@pytest.mark.parametrize("meanwhile", [mend, delete_all])
+@pytest.mark.parametrize("deleted", [("lock",), ("lock", "started.json")])
+def test_whose_files_come_or_go_while_the_worker_looks_goes_on(tmp_path, monkeypatch, deleted, meanwhile):
+    layout = where(tmp_path / "work")
+
+    def late(control):
+        monkeypatch.undo()
+        meanwhile(layout)
+        return runs.revive(control)
+
+    async def story():
+        first = await running(layout)
+        for name in deleted:
+            (first.control / name).unlink()
+        monkeypatch.setattr(runs, "revive", late)
         again = Run(first.control)
         assert await again.find() is None
         (layout.process("driver-1", 1) / "go").touch()
