@@ -100,6 +100,10 @@ def test_each_kind_of_daemon_has_a_directory_of_its_own_on_the_shared_file_syste
     assert [volume.split(":")[1] for volume in mounted] == ["/srv/shared"]
 
 
+def test_a_task_on_the_controller_runs_with_the_labs_inventory():
+    assert "pong" in run("ansible", "-i", "inventory/lab", "localhost", "-m", "ping")
+
+
 def test_groups_of_the_single_host() -> None:
     assert groups("single") == {"spark_masters": ["spark81"], "spark_workers": ["spark81"]}
 
