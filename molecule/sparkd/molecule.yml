@@ -4,7 +4,6 @@
 # minutes and is proven elsewhere, too.
 scenario:
   test_sequence:
-    - destroy
     - create
     - prepare
     - converge

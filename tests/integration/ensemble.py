@@ -27,6 +27,13 @@ from latchkeeper import fourletter, proc
 
 START_TIMEOUT_S = 300.0
 JVM = ("-Xmx96m", "-Xss512k", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dzookeeper.admin.enableServer=false")
+#: Log4j's simple logger: to set up the full one takes a fifth of a server's start.
+SIMPLE_LOG = (
+    "-Dlog4j.provider=org.apache.logging.log4j.simple.internal.SimpleProvider",
+    "-Dlog4j2.simplelogLevel=INFO",
+    "-Dlog4j2.simplelogShowdatetime=true",
+)
+#: For Apache's daemons.
 LOG4J = """\
 rootLogger.level = info
 rootLogger.appenderRef.console.ref = console
@@ -106,11 +113,10 @@ class Server:
         return self.process is not None and self.process.poll() is None
 
     def configure(self, lines: list[str], settings: dict[str, str]) -> None:
-        """Write zoo.cfg, myid and the logging configuration; data is kept."""
+        """Write zoo.cfg and myid; data is kept."""
         data = self.directory / "data"
         data.mkdir(parents=True, exist_ok=True)
         (data / "myid").write_text(f"{self.myid}\n")
-        (self.directory / "log4j2.properties").write_text(LOG4J)
         values = {
             "tickTime": "500",
             "initLimit": "20",
@@ -133,7 +139,7 @@ class Server:
         java = str(Path(os.environ["JAVA_HOME"]) / "bin" / "java") if os.environ.get("JAVA_HOME") else "java"
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(
-                [java, *JVM, "-cp", f"{self.directory}:{self.jars}/*", "org.apache.zookeeper.server.quorum.QuorumPeerMain", "zoo.cfg"],
+                [java, *JVM, *SIMPLE_LOG, "-cp", f"{self.jars}/*", "org.apache.zookeeper.server.quorum.QuorumPeerMain", "zoo.cfg"],
                 cwd=self.directory,
                 stdin=subprocess.DEVNULL,
                 stdout=log,

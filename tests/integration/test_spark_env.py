@@ -61,7 +61,10 @@ PLAY = """
         dest: "{{ out_root }}/{{ inventory_hostname }}.json"
         mode: "0600"
       vars:
-        templates: [spark-env.sh, spark-defaults.conf, workers, profile.sh, sudoers, sbin/spark-service.sh, log4j2-daemon.properties]
+        # Tests read the others once for each kind of daemon.
+        others: [workers, sudoers, sbin/spark-service.sh, log4j2-daemon.properties]
+        templates: >-
+          {{ ['spark-env.sh', 'spark-defaults.conf', 'profile.sh'] + (others if inventory_hostname in ['zookeeper', 'sparkd'] else []) }}
         texts: >-
           {%- set found = [] -%}
           {%- for name in templates -%}
@@ -98,9 +101,8 @@ def rendered(tmp_path_factory: pytest.TempPathFactory) -> Path:
         "ansible_python_interpreter": "{{ ansible_playbook_python }}",
     }
     command = ["ansible-playbook", "-i", str(out / "inventory.json"), "-l", "cases", "-e", json.dumps(given), str(out / "play.yml")]
-    done = subprocess.run(
-        command, cwd=ROOT, env={**os.environ, "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg")}, capture_output=True, text=True, check=False
-    )
+    environ = {**os.environ, "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"), "PYTHONPATH": str(ROOT / "tests/plays/compiled")}
+    done = subprocess.run(command, cwd=ROOT, env=environ, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout[-3000:] + done.stderr
     for case in CASES:
         for name, text in json.loads((out / f"{case}.json").read_text()).items():

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +29,7 @@ def options(node: nodes.Node) -> set[str]:
     return {each.attr for each in read if isinstance(each.node, nodes.Name) and each.node.name == "cluster_option"}
 
 
+@cache
 def read(text: str) -> set[str]:
     """Return the variables that a template needs.
 
