@@ -307,13 +307,14 @@ def test_bad_input_breaks_nothing(host: Host, arguments: dict[str, Any], said: s
     assert (host.broken(), host.calls) == ([], [])
 
 
-def test_a_long_output_is_cut_and_a_child_in_the_background_is_not_waited_for(host: Host) -> None:
-    begin = time.monotonic()
-    noise = "sleep 30 & yes noise | head -c 3000000 >&2; echo the end >&2; exit 1"
+def test_a_long_output_is_cut_and_a_child_in_the_background_is_not_waited_for(host: Host, tmp_path: Path) -> None:
+    noise = f"sleep 300 & echo $! > {tmp_path}/child; yes noise | head -c 3000000 >&2; echo the end >&2; exit 1"
     result = host.inject(inject=[["sh", "-c", noise]])
     assert "the end" in result["msg"]
     assert len(result["msg"]) < 2000
-    assert time.monotonic() - begin < 20
+    child = int((tmp_path / "child").read_text())
+    assert b"sleep" in Path(f"/proc/{child}/cmdline").read_bytes()
+    os.kill(child, signal.SIGKILL)
 
 
 def test_a_detached_process_undoes_after_its_caller_was_killed(host: Host) -> None:

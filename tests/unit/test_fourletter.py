@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
+import waited
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -158,16 +159,16 @@ def test_an_endless_answer_is_cut() -> None:
 def test_a_dripping_server_does_not_hold_the_caller() -> None:
     def drip(client: socket.socket) -> None:
         try:
-            for _ in range(100):
+            for _ in range(400):
                 client.sendall(b"x")
                 time.sleep(0.05)
         except OSError:
             return
 
-    started = time.monotonic()
+    started = waited.clock()
     with answering(drip) as port, pytest.raises(fourletter.Silent):
         fourletter.ask("127.0.0.1", port, "srvr", timeout_s=0.3)
-    assert time.monotonic() - started < 6
+    assert waited.clock() - started < 6
 
 
 def test_nobody_there() -> None:

@@ -6,11 +6,11 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
+import waited
 
 from latchkeeper import proc, record, rules, stop, zk
 from latchkeeper.config import Config
@@ -148,10 +148,10 @@ def test_a_failure_after_the_pause_ends_with_its_death(world: World, failure: Ex
 
 def test_when_nobody_takes_over_it_dies_in_time(world: World) -> None:
     world.ensemble.takes_over = False
-    began = time.monotonic()
+    began = waited.clock()
     assert world.stop() == "handed over"
     assert world.code == -signal.SIGKILL
-    assert time.monotonic() - began < 5
+    assert waited.clock() - began < 5
 
 
 def without_a_record(world: World) -> None:

@@ -8,7 +8,6 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -16,17 +15,17 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import waited
 
 from latchkeeper import proc, record
 
 DAEMONS = Path(__file__).resolve().parent.parent.parent / "daemons"
 IGNORES = "import signal, time; signal.signal(signal.SIGTERM, signal.SIG_IGN); print(flush=True); time.sleep(60)"
 OBEYS = "import time; print(flush=True); time.sleep(60)"
-#: As `python -m latchkeeper`, but says first when it begins: to load Python and kazoo takes as long as the machine is busy.
+#: As `python -m latchkeeper`, but with kazoo loaded before its timers run: that takes as long as the machine is busy.
 PROGRAM = """
-import runpy, time
+import runpy
 import kazoo.client
-print(time.monotonic(), flush=True)
 runpy.run_module("latchkeeper", run_name="__main__", alter_sys=True)
 """
 
@@ -67,21 +66,10 @@ def settings(tmp_path: Path) -> dict[str, Any]:
 
 
 def call(settings: dict[str, Any] | str, tmp_path: Path, *arguments: str) -> tuple[int, str, float]:
-    """Return exit code, what was said and the seconds it took."""
+    """Return exit code, what was said and the seconds it waited."""
     config = tmp_path / "latchkeeper.json"
     config.write_text(settings if isinstance(settings, str) else json.dumps(settings))
-    done = subprocess.run(
-        [sys.executable, "-c", PROGRAM, "--config", str(config), *arguments],
-        env=os.environ | {"PYTHONPATH": str(DAEMONS)},
-        capture_output=True,
-        text=True,
-        timeout=60,
-        check=False,
-    )
-    ended = time.monotonic()
-    began, _, said = done.stdout.partition("\n")
-    assert began, done.stderr
-    return done.returncode, said + done.stderr, ended - float(began)
+    return waited.run([sys.executable, "-c", PROGRAM, "--config", str(config), *arguments], 60, os.environ | {"PYTHONPATH": str(DAEMONS)})
 
 
 def remember(settings: dict[str, Any], pid: int, start: int) -> record.Record:

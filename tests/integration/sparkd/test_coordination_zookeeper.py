@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+import waited
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "unit" / "sparkd"))
@@ -288,9 +289,9 @@ def test_nobody_there_at_all_closes_quickly() -> None:
         master.engine = engine
         await engine.start(master.address, master)
         await asyncio.sleep(0.3)
-        began = time.monotonic()
+        began = waited.clock()
         await engine.close()
-        assert time.monotonic() - began < CLOSED_S
+        assert waited.clock() - began < CLOSED_S
 
     asyncio.run(steps())
 
@@ -383,9 +384,8 @@ def test_fence_with_a_secret_and_without_an_ensemble(shared_ensemble: Ensemble, 
         await a.hears("deposed")
         gone = record | {"start": record["start"] + 1, "zookeeper": f"127.0.0.1:{free_ports(1)[0]}"}
         (tmp_path / "dead.json").write_text(json.dumps(gone))
-        began = time.monotonic()
-        assert "given up" in await asyncio.to_thread(run_fence, tmp_path / "dead.json")
-        assert time.monotonic() - began < 5
+        code, said, waited_s = await asyncio.to_thread(waited.run, [sys.executable, "-m", "sparkd.fence", tmp_path / "dead.json"], 20)
+        assert code == 0 and "given up" in said and waited_s < 5
 
     place.run(steps)
 

@@ -8,7 +8,6 @@ import re
 import signal
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -154,7 +153,6 @@ def test_a_key_that_masters_refuse_ends_it_with_their_words(tmp_path: Path) -> N
 
 
 def test_the_demo_shows_a_failover() -> None:
-    began = time.monotonic()
     command = [*SPARKD, "demo", "--recovery", "filesystem"]
     done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False, env=environment())
     assert done.returncode == 0, done.stderr
@@ -162,7 +160,6 @@ def test_the_demo_shows_a_failover() -> None:
     assert re.search(r"kill -9 \d+, the leader", done.stdout)
     assert re.search(r"leads and took driver-\S+ \d+\.\d+ s after the kill", done.stdout)
     assert lines[-1].startswith("Next: ")
-    assert time.monotonic() - began < 100
 
 
 def test_tokens_and_the_proxy(tmp_path: Path) -> None:

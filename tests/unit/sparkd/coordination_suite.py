@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from typing import Any
 
 import pytest
+import waited
 
 from sparkd.clock import boot_s
 from sparkd.coordination.api import (
@@ -281,9 +282,9 @@ def test_a_master_that_comes_back_waits(world: World) -> None:
 def test_closing_is_quick_and_may_be_repeated(world: World) -> None:
     async def steps() -> None:
         a = await world.leader("a")
-        began = time.monotonic()
+        began = waited.clock()
         await a.engine.close()
-        assert time.monotonic() - began < CLOSED_S
+        assert waited.clock() - began < CLOSED_S
         assert a.names() == ["elected", "deposed"]
         await a.engine.close()
         assert a.names() == ["elected", "deposed"]
@@ -602,9 +603,9 @@ def test_closing_while_cut_off_is_quick(world: World) -> None:
     async def steps() -> None:
         a = await world.leader("a")
         await world.cut(a)
-        began = time.monotonic()
+        began = waited.clock()
         await a.engine.close()
-        assert time.monotonic() - began < CLOSED_S
+        assert waited.clock() - began < CLOSED_S
         assert a.names() == ["elected", "deposed"]
 
     world.run(steps)

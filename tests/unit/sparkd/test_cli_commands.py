@@ -7,11 +7,11 @@ import os
 import re
 import subprocess
 import sys
-import time
 from functools import partial
 from pathlib import Path
 
 import pytest
+import waited
 from cli_masters import Masters
 from http_faces import WORKER, report
 
@@ -172,7 +172,7 @@ def test_who_asks_from_another_account_is_told_at_once(tmp_path: Path, capsys: C
     (tmp_path / "profile").touch()
     monkeypatch.setattr(client_access, "PROFILE", tmp_path / "profile")
     monkeypatch.setattr(client, "REST_PORT", free_ports(1)[0])
-    began = time.monotonic()
+    began = waited.clock()
     assert cli.run(["list"]) == 1
     assert re.search(r"none listens on 127\.0\.0\.1:\d+: run it .*in a login shell.*--masters", capsys.readouterr().err)
     monkeypatch.setattr(client_access, "PROFILE", tmp_path / "none")
@@ -190,7 +190,7 @@ def test_who_asks_from_another_account_is_told_at_once(tmp_path: Path, capsys: C
     assert cli.run(["list", "--token-file", str(key)]) == 2
     assert "Permission denied; " in (told := capsys.readouterr().err)
     assert f"the group {key.group()}" in told
-    assert time.monotonic() - began < 10
+    assert waited.clock() - began < 10
 
 
 def test_kill_ends_applications_too(capsys: Captured) -> None:

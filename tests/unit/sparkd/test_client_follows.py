@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import waited
 from cli_masters import Masters
 from http_faces import WORKER, report
 
@@ -173,7 +174,7 @@ def test_a_leader_that_stops_leading_is_left_for_the_next() -> None:
 def test_a_refusal_is_not_tried_again() -> None:
     with Masters(1) as masters:
         client = Client(masters.addresses, patience_s=20)
-        before = time.monotonic()
+        before = waited.clock()
         with pytest.raises(Refused, match=r"description\.argv: a command needs one") as caught:
             client.submit({"kind": "command", "argv": []}, "r1")
         assert caught.value.status == 400
@@ -181,7 +182,7 @@ def test_a_refusal_is_not_tried_again() -> None:
             client.driver("driver-9")
         with pytest.raises(Refused):
             client.kill("../../state")
-        assert time.monotonic() - before < 10
+        assert waited.clock() - before < 10
 
 
 def test_tokens() -> None:

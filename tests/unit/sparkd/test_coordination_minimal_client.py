@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable, Iterator
 
 import pytest
+import waited
 
 from sparkd import fence
 from sparkd.coordination import latchrecord, minimal_client
@@ -176,9 +177,9 @@ def test_nobody_there_ends_in_time() -> None:
     with socket.create_server(("127.0.0.1", 0)) as closed:
         port = closed.getsockname()[1]
     record = latchrecord.LatchRecord(session=1, latch="/a", zookeeper=f"127.0.0.1:{port}", pid=1, start=1, boot="x")
-    began = time.monotonic()
+    wall, began = time.monotonic(), waited.clock()
     assert delete(record, 0.3) == "given up"
-    assert 0.3 <= time.monotonic() - began < 3
+    assert time.monotonic() - wall >= 0.3 and waited.clock() - began < 3
 
 
 def test_connect_strings() -> None:

@@ -233,12 +233,22 @@ BOMBS: list[tuple[str, Callable[[], bytes], str]] = [
 ]
 
 
+@pytest.fixture(scope="module")
+def plain_cpu_s():
+    """What it takes to read nearly as many elements as a stream may have."""
+    stream = MAGIC + objects(2) + (objects(95_000) + b"\x70" * 95_000) * 2
+    began = time.thread_time()
+    read(stream, FEW)
+    return time.thread_time() - began
+
+
 @pytest.mark.parametrize(("make", "why"), [entry[1:] for entry in BOMBS], ids=[entry[0] for entry in BOMBS])
-def test_bombs(make: Callable[[], bytes], why: str) -> None:
-    began = time.process_time()
+def test_bombs(make: Callable[[], bytes], why: str, plain_cpu_s: float) -> None:
+    stream = MAGIC + make()
+    began = time.thread_time()
     with pytest.raises(StreamError, match=why):
-        read(MAGIC + make(), FEW)
-    assert time.process_time() - began < 5  # s; what is quadratic takes minutes
+        read(stream, FEW)
+    assert time.thread_time() - began < 40 * plain_cpu_s  # what is quadratic takes minutes
 
 
 def test_nested_a_million_deep() -> None:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import threading
-import time
 from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
+import waited
 
 from sparkd.config import load_worker
 from sparkd.core.values import DriverDescription
@@ -92,10 +92,10 @@ def test_a_file_arrives_under_its_name(tmp_path: Path) -> None:
     ],
 )
 def test_what_fails_says_why_and_leaves_nothing(tmp_path: Path, script: str, bounds: dict[str, float], why: str) -> None:
-    begun = time.monotonic()
+    begun = waited.clock()
     with pytest.raises(FetchError, match=f"^cannot fetch hdfs://n/x.jar: .*{why}"):
         got("hdfs://n/x.jar", client(tmp_path, script), tmp_path, **bounds)
-    assert time.monotonic() - begun < 30
+    assert waited.clock() - begun < 30
 
 
 def test_silence_and_a_fetch_that_nobody_wants_any_more(tmp_path: Path) -> None:

@@ -1,0 +1,28 @@
+"""How long code waits of its own accord: its timeouts and pauses, without the time that it computes or queues for a CPU."""
+
+import os
+import select
+import subprocess
+import tempfile
+import time
+from pathlib import Path
+
+
+def clock(task="thread-self"):
+    """Return seconds of a clock that stands still while this thread, or the first one of a process, has a CPU or wants one."""
+    running_ns, queued_ns, _ = map(int, Path(f"/proc/{task}/schedstat").read_text().split())
+    return time.monotonic() - (running_ns + queued_ns) / 1e9
+
+
+def run(command, timeout_s, env=None):
+    """Run a program; return its exit code, all that it printed, and the seconds that it waited."""
+    began = time.monotonic()
+    with tempfile.TemporaryFile("w+") as output, subprocess.Popen(command, env=env, stdout=output, stderr=output) as process:
+        # Not `wait`: the kernel's account of a process goes when it is reaped.
+        with os.fdopen(os.pidfd_open(process.pid), "rb", buffering=0) as end:
+            if not select.select([end], [], [], timeout_s)[0]:
+                process.kill()
+                raise subprocess.TimeoutExpired(command, timeout_s)
+        waited_s = clock(process.pid) - began
+        output.seek(0)
+        return process.wait(), output.read(), waited_s
