@@ -28,8 +28,7 @@ def mend(layout: Layout) -> frozenset[Path]:
     for run, (pid, held) in _living(layout).items():
         control = layout.runs / run
         found.add(control.parent)
-        # Without started.json, and with all the rest: it is about to start.
-        if not _same(control / "lock", held) or not ((control / "started.json").exists() or (control / "spec.json").exists()):
+        if not _same(control / "lock", held) or not ((control / "started.json").exists() or _about_to_start(control, pid)):
             _complete(control, pid, held)
     return frozenset(found)
 
@@ -44,6 +43,16 @@ def revive(control: Path) -> bool:
                     _complete(control, pid, held)
                 return True
     return False
+
+
+def _about_to_start(control: Path, pid: int) -> bool:
+    """Tell whether a shim has yet to write started.json: its child becomes the command only after that."""
+    if not (control / "spec.json").exists():
+        return False
+    try:
+        return Path(f"/proc/{_started(pid)['pid']}/cmdline").read_bytes() in (b"", Path(f"/proc/{pid}/cmdline").read_bytes())
+    except OSError:  # no child
+        return True
 
 
 def _complete(control: Path, pid: int, held: str) -> None:

@@ -239,13 +239,13 @@ class Run:
                 fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:  # a shim came just now; it starts
                 return None
+            started = self._read_started()
+            # A lock that was deleted is free, too: only when no shim lives can exit.json no longer come.
+            if revive(self.control) or (started is not None and self._alive(started)):
+                return None
             ended = self._exit()
             if ended is not None:
                 return ended
-            started = self._read_started()
-            # A lock that was deleted is free, too.
-            if revive(self.control) or (started is not None and self._alive(started)):
-                return None
             now_ms = wall_ms()
             if started is None:
                 never = self.started is None and was_prepared(self.control.parent, self.control)

@@ -7,6 +7,7 @@ import os
 import shutil
 import signal
 import subprocess
+import time
 from collections.abc import Callable
 from pathlib import Path
 
@@ -39,6 +40,10 @@ def delete_lock_and_exit_room(layout: Layout) -> None:
         path.unlink()
 
 
+def delete_started(layout: Layout) -> None:
+    next(layout.runs.glob("*/*/*/started.json")).unlink()
+
+
 async def running(layout: Layout) -> Run:
     """A command that ends with exit code 5 when there is a file `go`."""
     run = Run(layout.attempt(ref()) / "1-1")
@@ -50,7 +55,7 @@ async def running(layout: Layout) -> Run:
     return run
 
 
-@pytest.mark.parametrize("delete", [delete_files, delete_all, move, delete_lock_and_exit_room])
+@pytest.mark.parametrize("delete", [delete_files, delete_all, move, delete_lock_and_exit_room, delete_started])
 def test_whose_files_were_deleted_is_found_running_and_its_exit_is_known(tmp_path: Path, delete: Callable[[Layout], None]) -> None:
     async def story() -> None:
         layout = where(tmp_path / "work")
@@ -110,6 +115,22 @@ def test_whose_files_come_or_go_while_the_worker_looks_goes_on(tmp_path, monkeyp
         assert (await again.wait()).code == 5
 
     asyncio.run(story())
+
+
+def test_an_exit_that_comes_while_the_worker_looks_is_kept(tmp_path, monkeypatch):
+    layout = where(tmp_path / "work")
+    first = asyncio.run(running(layout))
+
+    def late(control):
+        monkeypatch.undo()
+        (layout.process("driver-1", 1) / "go").touch()
+        while alive(first.started.keeper_pid):
+            time.sleep(0.01)
+        return runs.revive(control)
+
+    (first.control / "lock").unlink()
+    monkeypatch.setattr(runs, "revive", late)
+    assert asyncio.run(Run(first.control).find()).code == 5
 
 
 def test_it_is_found_below_a_directory_that_is_a_link(tmp_path: Path) -> None:
