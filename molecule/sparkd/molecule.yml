@@ -4,6 +4,7 @@
 # minutes and is proven elsewhere, too.
 scenario:
   test_sequence:
+    - destroy
     - create
     - prepare
     - converge

@@ -5,18 +5,27 @@ import time
 
 import waited
 
+#: Four processes on one CPU, each of which needs 0.2 s of it.
+CROWDED = """
+import os, sys, time
+os.sched_setaffinity(0, [min(os.sched_getaffinity(0))])
+first = all([os.fork(), os.fork()])
+while time.thread_time() < 0.2:
+    pass
+sys.exit("said" if first else 0)
+"""
 
-def test_a_pause_counts_and_work_does_not():
-    wall, began, cpu = time.monotonic(), waited.clock(), time.thread_time()
-    time.sleep(0.4)
+
+def test_pauses_and_work_count():
+    began, cpu = waited.clock(), time.thread_time()
+    time.sleep(0.2)
     while time.thread_time() - cpu < 0.2:
         pass
-    assert 0.2 < waited.clock() - began < time.monotonic() - wall - 0.1
+    assert waited.clock() - began > 0.3
 
 
-def test_a_programs_pause_counts_and_its_work_does_not():
+def test_the_queue_for_a_cpu_does_not():
     wall = time.monotonic()
-    program = "import sys, time\ntime.sleep(0.4)\nwhile time.thread_time() < 0.2: pass\nsys.exit('said')"
-    code, said, waited_s = waited.run([sys.executable, "-c", program], 60)
+    code, said, waited_s = waited.run([sys.executable, "-S", "-c", CROWDED], 60)
     assert (code, said) == (1, "said\n")
-    assert 0.2 < waited_s < time.monotonic() - wall - 0.1
+    assert 0.15 < waited_s < time.monotonic() - wall - 0.1

@@ -1,4 +1,4 @@
-"""How long code waits of its own accord: its timeouts and pauses, without the time that it computes or queues for a CPU."""
+"""How long code lets its caller wait, without the time that it queues for a CPU on a busy machine."""
 
 import os
 import select
@@ -9,13 +9,13 @@ from pathlib import Path
 
 
 def clock(task="thread-self"):
-    """Return seconds of a clock that stands still while this thread, or the first one of a process, has a CPU or wants one."""
-    running_ns, queued_ns, _ = map(int, Path(f"/proc/{task}/schedstat").read_text().split())
-    return time.monotonic() - (running_ns + queued_ns) / 1e9
+    """Return seconds of a clock that stands still while this thread, or the first one of a process, queues for a CPU."""
+    _, queued_ns, _ = map(int, Path(f"/proc/{task}/schedstat").read_text().split())
+    return time.monotonic() - queued_ns / 1e9
 
 
 def run(command, timeout_s, env=None):
-    """Run a program; return its exit code, all that it printed, and the seconds that it waited."""
+    """Run a program; return its exit code, all that it printed, and its seconds by that clock."""
     began = time.monotonic()
     with tempfile.TemporaryFile("w+") as output, subprocess.Popen(command, env=env, stdout=output, stderr=output) as process:
         # Not `wait`: the kernel's account of a process goes when it is reaped.
