@@ -130,7 +130,8 @@ def test_a_server_that_is_set_up_alone_does_not_speak_for_the_others(zookeeper_j
             alone.wipe()
             alone.configure([alone.line], {})
             alone.start()
-            await until(lambda: alone.mode() == "standalone", "it serves")
+            await asyncio.to_thread(ensemble.wait_for_quorum, 1)
+            assert alone.mode() == "standalone"
             await asyncio.sleep(3 * LOST_S)
             assert a.names()[1:] in (["suspended"], ["suspended", "deposed"]), "the session may end, the cluster may not"
             assert b.names() == []
@@ -138,6 +139,7 @@ def test_a_server_that_is_set_up_alone_does_not_speak_for_the_others(zookeeper_j
             alone.wipe()
             ensemble.configure()
             ensemble.start()
+            await asyncio.to_thread(ensemble.wait_for_quorum)  # the masters' time begins when the JVMs serve
             await until(lambda: a.count("elected") + b.count("elected") == 2 or a.count("resumed"), "one leads again")
             leader = b if b.count("elected") else a
             assert leader.last("elected").cluster_id == a.last("elected").cluster_id
@@ -163,7 +165,8 @@ def test_a_master_that_was_restarted_waits_for_one_that_knows(servers: Ensemble,
         (tmp_path / "a/store-copy.json").unlink()  # as if it had been killed
         a = masters.a = Master("a")
         await masters.start(a)
-        await asyncio.to_thread(servers.start)
+        servers.start()
+        await asyncio.to_thread(servers.wait_for_quorum)
         await until(lambda: b.count("elected"), "who knows leads", 90)
         assert b.last("elected").cluster_id == before.cluster_id
         assert a.names() == []
@@ -187,7 +190,8 @@ def test_masters_that_end_while_there_is_no_store_keep_what_they_know(servers: E
         assert (tmp_path / "a/store-copy.json").stat().st_mode & 0o007 == 0, "drivers' environments are in it"
         a = masters.a = Master("a")
         await masters.start(a)
-        await asyncio.to_thread(servers.start)
+        servers.start()
+        await asyncio.to_thread(servers.wait_for_quorum)
         await until(lambda: a.count("elected"), "it leads", 90)
         assert a.last("elected").cluster_id == before.cluster_id
         assert a.last("elected").number > before.number

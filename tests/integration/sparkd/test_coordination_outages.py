@@ -169,6 +169,7 @@ def test_the_quorum_is_lost_and_comes_back(servers: Ensemble) -> None:
         assert pair.b.names() == []
         for server in servers.servers[:2]:
             server.start()
+        await asyncio.to_thread(servers.wait_for_quorum)
         client = KazooClient(servers.connect, timeout=4)
         await asyncio.to_thread(client.start, 60)
         await asyncio.to_thread(client.ensure_path, "/independent")

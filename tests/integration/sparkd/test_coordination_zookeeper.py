@@ -272,6 +272,7 @@ def test_an_ensemble_that_is_not_there_is_waited_for(zookeeper_jars: Path, tmp_p
         assert master.heard == []
         assert [record.getMessage() for record in caplog.records if "waiting_for_zookeeper" in record.getMessage()]
         servers.start()
+        await asyncio.to_thread(servers.wait_for_quorum)
         await master.hears("elected")
         await engine.close()
 
