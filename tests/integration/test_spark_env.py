@@ -61,7 +61,7 @@ PLAY = """
         dest: "{{ out_root }}/{{ inventory_hostname }}.json"
         mode: "0600"
       vars:
-        # Tests read the others once for each kind of daemon.
+        # The others are rendered once for each kind of daemon.
         others: [workers, sudoers, sbin/spark-service.sh, log4j2-daemon.properties]
         templates: >-
           {{ ['spark-env.sh', 'spark-defaults.conf', 'profile.sh'] + (others if inventory_hostname in ['zookeeper', 'sparkd'] else []) }}

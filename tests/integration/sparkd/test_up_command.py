@@ -154,7 +154,7 @@ def test_a_key_that_masters_refuse_ends_it_with_their_words(tmp_path: Path) -> N
 
 def test_the_demo_shows_a_failover() -> None:
     command = [*SPARKD, "demo", "--recovery", "filesystem"]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False, env=environment())
+    done = subprocess.run(command, capture_output=True, text=True, timeout=100, check=False, env=environment())
     assert done.returncode == 0, done.stderr
     lines = done.stdout.splitlines()
     assert re.search(r"kill -9 \d+, the leader", done.stdout)
