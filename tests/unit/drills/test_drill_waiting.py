@@ -282,6 +282,7 @@ def test_another_leader_is_waited_for_and_told(tmp_path: Path) -> None:
     thread.start()
     try:
         look = run(until="leads", directory=str(tmp_path), must=False)
+        before = time.time()
         looked.set()
         result = run(until="leads", not_host="a", directory=str(tmp_path))
     finally:
@@ -290,7 +291,7 @@ def test_another_leader_is_waited_for_and_told(tmp_path: Path) -> None:
     assert (look["reached"], look["leader"], look["standbys"]) == (True, "a", ["b", "c"])
     assert (result["reached"], result["leader"], result["standbys"], result["missing"]) == (True, "b", ["c"], "")
     assert changed[0] <= result["monotonic"] <= time.monotonic()
-    assert abs(result["wall"] - time.time()) < 60
+    assert before <= result["wall"] <= time.time()
 
 
 def test_what_does_not_come_is_said_or_fails(tmp_path: Path) -> None:

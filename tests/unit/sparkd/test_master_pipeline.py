@@ -326,6 +326,7 @@ def test_no_time_is_over_while_suspended_and_the_core_hears_how_long_that_was() 
     """Who is to answer a new leader may not have heard of it yet."""
 
     async def test(bench: Bench) -> None:
+        began = boot_s()
         bench.line.suspend()
         bench.core.deadline = boot_s()
         bench.line._arm()
@@ -333,7 +334,7 @@ def test_no_time_is_over_while_suspended_and_the_core_hears_how_long_that_was() 
         bench.line.suspend()
         assert bench.core.events == [] and bench.core.paused == []
         bench.line.resume()
-        assert len(bench.core.paused) == 1 and 0.15 <= bench.core.paused[0] < 60
+        assert len(bench.core.paused) == 1 and 0.15 <= bench.core.paused[0] <= boot_s() - began
         await until(lambda: Tick() in bench.core.events)
         bench.line.resume()
         assert len(bench.core.paused) == 1

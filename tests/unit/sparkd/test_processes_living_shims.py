@@ -59,6 +59,7 @@ async def running(layout: Layout) -> Run:
 def test_whose_files_were_deleted_is_found_running_and_its_exit_is_known(tmp_path: Path, delete: Callable[[Layout], None]) -> None:
     async def story() -> None:
         layout = where(tmp_path / "work")
+        before = time.time() - 2 / os.sysconf("SC_CLK_TCK")  # the kernel tells a start in whole ticks
         first = await running(layout)
         delete(layout)
         assert mend(layout) == {layout.attempt(ref())}
@@ -67,7 +68,7 @@ def test_whose_files_were_deleted_is_found_running_and_its_exit_is_known(tmp_pat
         assert first.started is not None and again.started is not None
         assert (again.started.pid, again.started.start) == (first.started.pid, first.started.start)
         assert (again.started.keeper_pid, again.started.keeper_start) == (first.started.keeper_pid, first.started.keeper_start)
-        assert abs(again.started.started_ms - first.started.started_ms) < 2000  # a clock of ticks
+        assert before <= again.started.started_ms / 1000 <= time.time()
         assert mend(layout) == {layout.attempt(ref())}  # it is whole: nothing to do
         (layout.process("driver-1", 1) / "go").touch()
         assert (await again.wait()).code == 5
