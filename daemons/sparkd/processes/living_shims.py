@@ -45,6 +45,14 @@ def revive(control: Path) -> bool:
     return False
 
 
+def revive_moved(layout: Layout, control: Path) -> bool:
+    """Like `revive`, for a run whose files were moved away with the worker's whole directory. Raises OSError."""
+    living = _living(layout).get(str(control.relative_to(layout.runs)))
+    if living is not None and not _same(control / "lock", living[1]):
+        _complete(control, *living)
+    return living is not None
+
+
 def _about_to_start(control: Path, pid: int) -> bool:
     """Tell whether a shim has yet to write started.json: its child becomes the command only after that."""
     if not (control / "spec.json").exists():

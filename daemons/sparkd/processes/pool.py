@@ -374,10 +374,12 @@ class Pool:
     async def _found(self, process: ActiveProcess) -> Exit | None:
         """Return how an earlier worker's run ended, waiting for that if need be; None if it was never started."""
         attempt = self.layout.attempt(process.ref)
+        if not attempt.exists():  # moved or deleted since this worker's start
+            await self._mend()
         runs = sorted(attempt.glob(f"{process.report.runs}-*"), key=lambda path: int(path.name.partition("-")[2]))
         if not runs:
             return None if was_prepared(attempt) else Exit(lost=DELETED, ended_ms=wall_ms())
-        process.run = Run(runs[-1])
+        process.run = Run(runs[-1], self.layout)
         exit_ = await process.run.find() or await self._watch(process, process.run)
         if exit_.error_code == NEVER_STARTED:
             log.info("event=never_started process=%s run=%d", process.ref, process.report.runs)
@@ -388,7 +390,7 @@ class Pool:
         """Start one run and wait for its end. Raises LaunchError if nothing could be written."""
         attempt = self.layout.attempt(process.ref)
         tries = [int(path.name.partition("-")[2]) for path in attempt.glob(f"{process.report.runs}-*")]
-        run = process.run = Run(attempt / f"{process.report.runs}-{max(tries, default=0) + 1}")
+        run = process.run = Run(attempt / f"{process.report.runs}-{max(tries, default=0) + 1}", self.layout)
         log.info("event=start process=%s run=%d", process.ref, process.report.runs)
         # Shielded: a shim that is being started must not be lost sight of.
         starting = asyncio.ensure_future(run.start(order, self._spare))

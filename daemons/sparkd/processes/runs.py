@@ -30,8 +30,8 @@ from pathlib import Path
 from ..clock import wall_ms
 from ..core.values import Json
 from . import shim
-from .files import read_json, write_private
-from .living_shims import revive
+from .files import Layout, read_json, write_private
+from .living_shims import revive, revive_moved
 from .spare import Spare
 from .supervise import NEVER_STARTED, UNWRITABLE, Exit
 
@@ -77,9 +77,9 @@ class Started:
 class Run:
     """One run of one process, in its control directory."""
 
-    def __init__(self, control: Path) -> None:
-        """Take the control directory. Nothing is read yet: see `start` and `find`."""
-        self.control = control
+    def __init__(self, control: Path, layout: Layout | None = None) -> None:
+        """Take the control directory. Nothing is read yet: see `start` and `find`. layout: its worker's, to find it if that is moved."""
+        self.control, self._layout = control, layout
         self.started: Started | None = None
         self._pidfd = -1
 
@@ -242,6 +242,8 @@ class Run:
             started = self._read_started()
             # A lock that was deleted is free, too: only when no shim lives can exit.json no longer come.
             if revive(self.control) or (started is not None and self._alive(started)):
+                return None
+            if self._layout is not None and revive_moved(self._layout, self.control):
                 return None
             ended = self._exit()
             if ended is not None:

@@ -118,6 +118,20 @@ def test_whose_files_come_or_go_while_the_worker_looks_goes_on(tmp_path, monkeyp
     asyncio.run(story())
 
 
+def test_whose_files_are_moved_before_the_first_look_goes_on(tmp_path):
+    async def story():
+        layout = where(tmp_path / "work")
+        first = await running(layout)
+        move(layout)
+        again = Run(first.control, layout)
+        found = await again.find()
+        (layout.process("driver-1", 1) / "go").touch()
+        assert found is None
+        assert (await again.wait()).code == 5
+
+    asyncio.run(story())
+
+
 def test_an_exit_that_comes_while_the_worker_looks_is_kept(tmp_path, monkeypatch):
     layout = where(tmp_path / "work")
     first = asyncio.run(running(layout))

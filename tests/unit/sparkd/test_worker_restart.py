@@ -269,6 +269,31 @@ def test_whose_files_are_moved_or_deleted_while_the_worker_runs_ends_as_itself(
     asyncio.run(story())
 
 
+@pytest.mark.parametrize("tidy", [move_all, delete_runs])
+def test_whose_files_go_just_before_it_is_adopted_ends_as_itself(tmp_path, monkeypatch, tidy):
+    layout, work = where(tmp_path / "work"), tmp_path / "work/driver-1/1"
+
+    async def late(pool, process):
+        monkeypatch.undo()
+        tidy(layout.control)
+        return await pool._found(process)
+
+    async def story():
+        master = await Master().start()
+        async with working(settings(layout.root, master.port), "leave") as first:
+            await master.registered()
+            await started(master, work, shell(LASTING))
+        monkeypatch.setattr(type(first._pool), "_found", late)
+        async with working(settings(layout.root, master.port)) as again:
+            await master.registered(2)
+            await until(lambda: (run := again._pool.active[ref()].run) and run.started, "it is adopted")
+            (work / "go").touch()
+            assert (await master.report("FAILED")).exit_code == 5
+        await master.stop()
+
+    asyncio.run(story())
+
+
 def test_a_killed_shim_is_a_failure_or_a_restart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(supervise, "FIRST_WAIT_S", 0.05)
 
