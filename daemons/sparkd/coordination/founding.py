@@ -15,7 +15,7 @@ from . import history, layout, records
 from .api import StoredRecord
 from .bridge import Bridge, NoNode, Op
 from .layout import Place
-from .snapshot import FoundingStep, Snapshot, SnapshotVersion, behind, difference, founding_step
+from .snapshot import FoundingStep, Snapshot, SnapshotVersion, behind, difference, founding_step, rivals, vacant
 from .snapshot_files import SnapshotFiles
 from .store import split
 from .zookeeper_setup import Ground, make
@@ -44,9 +44,10 @@ class Founder:
 
     async def take_step(self, bridge: Bridge, latch: str, snapshot: Snapshot | None, clock_s: float) -> FoundingStep:
         """Decide the next step, and restore the snapshot when that is this master's to do. Raises BridgeError."""
-        others, present = await self._others(bridge, latch)
+        present = await self._others(bridge, latch)
+        others = [known for _, known in present if known is not None]
         self._since = clock_s if self._since is None else self._since
-        missing = self._former - present
+        missing = self._former - {url for url, _ in present}
         unknown = snapshot is None and bool(self.files.cluster_id)
         found = founding_step(snapshot, others, bool(missing) or unknown, clock_s - self._since < PATIENCE_S)
         if found is FoundingStep.WAIT:
@@ -64,31 +65,55 @@ class Founder:
                 bridge.drop(why)  # another server may know better
                 self._say(f"cluster {snapshot.cluster_id} is gone from {self.place.base}, and is not brought back yet: {why}")
                 return FoundingStep.WAIT
-            # One that was in line and is not there may have led after this one did.
-            await restore(bridge, self.place, latch, snapshot, whole=snapshot.led and not missing)
+            mark = _readable(await bridge.data(self.place.cluster))
+            if mark is not None and mark.cluster_id != snapshot.cluster_id:
+                # First, or the records of an interrupted restore would pass for the vacant cluster's.
+                await bridge.transaction([Op("check", latch), Op("delete", self.place.cluster)])
+            # One that was in line may have led after this one did, unless it is back and remembers.
+            witnesses = {url for url, known in present if known is not None and known.cluster_id == snapshot.cluster_id}
+            await restore(bridge, self.place, latch, snapshot, whole=snapshot.led and self._former <= witnesses)
         return found
+
+    async def gives_way(self, bridge: Bridge, latch: str, cluster_id: str) -> bool:
+        """Tell whether this leader's cluster is vacant while a master in line knows the one that was there before. Raises BridgeError."""
+        if not any(rivals(known, cluster_id) for _, known in await self._others(bridge, latch)):
+            return False
+        mark = _readable(await bridge.data(self.place.cluster))
+        return mark is not None and await self._vacant(bridge, mark)
+
+    async def displaces(self, bridge: Bridge, snapshot: Snapshot | None, found: Ground) -> bool:
+        """Tell whether a vacant cluster stands where this master knew another: `take_step` comes before a claim. Raises BridgeError."""
+        mark = _readable(found.mark)
+        return mark is not None and rivals(snapshot, mark.cluster_id) and await self._vacant(bridge, mark)
+
+    async def _vacant(self, bridge: Bridge, mark: marks.ClusterMark) -> bool:
+        return vacant(mark, [kind for kind in await bridge.children(self.place.records) if await bridge.children(self.place.kind(kind))])
 
     def _say(self, why: str) -> None:
         if why != self._said:
             self._said = why
             log.warning("event=not_founded why=%s", json.dumps(why))
 
-    async def _others(self, bridge: Bridge, latch: str) -> tuple[list[SnapshotVersion], set[str]]:
-        """Return the snapshot versions of the other masters in line, and their URLs."""
+    async def _others(self, bridge: Bridge, latch: str) -> list[tuple[str, SnapshotVersion | None]]:
+        """Return URL and snapshot version of the other masters in line."""
         own = latch.rpartition("/")[2]
         names = [name for name in layout.in_line(await bridge.children(self.place.election)) if name != own]
         raws = [raw for raw in await bridge.read([f"{self.place.election}/{name}" for name in names]) if raw]
-        known = [version for raw in raws if (version := layout.decode_snapshot_version(raw)) is not None]
-        return known, {master.url for raw in raws if (master := layout.decode_latch(raw)) is not None}
+        return [(master.url, layout.decode_snapshot_version(raw)) for raw in raws if (master := layout.decode_latch(raw)) is not None]
 
 
 def lacks(snapshot: Snapshot | None, found: Ground) -> bool:
     """Tell whether the store has no cluster, or less of it than this master's snapshot: then `Founder.take_step` comes before a claim."""
     if found.mark is None:
         return True
+    mark = _readable(found.mark)
+    return mark is not None and behind(snapshot, mark, (layout.decode_commit(found.last)[2], found.commit.version))
+
+
+def _readable(raw: bytes | None) -> marks.ClusterMark | None:
     with contextlib.suppress(marks.BadCluster):  # the claim says so
-        return behind(snapshot, marks.decode(found.mark), (layout.decode_commit(found.last)[2], found.commit.version))
-    return False
+        return None if raw is None else marks.decode(raw)
+    return None
 
 
 async def restore(bridge: Bridge, place: Place, latch: str, snapshot: Snapshot, whole: bool) -> None:

@@ -101,18 +101,20 @@ def encode_latch(
         fields["lease_ms"] = math.ceil(1000 * lease_s)
     if snapshot is not None:
         fields["knows"] = [snapshot.cluster_id, *snapshot.rank]
+        fields |= {"used": snapshot.used, "led": snapshot.led}
     return json.dumps({"format": 1, **fields}).encode()
 
 
 def decode_snapshot_version(raw: bytes) -> SnapshotVersion | None:
     """Return the version of the snapshot that a latch's master has; None for none."""
     try:
-        cluster_id, number, version = json.loads(raw[:LATCH_LIMIT])["knows"]
+        fields = json.loads(raw[:LATCH_LIMIT])
+        cluster_id, number, version = fields["knows"]
     except (ValueError, TypeError, KeyError, RecursionError):
         return None
     if not isinstance(cluster_id, str) or not isinstance(number, int) or not isinstance(version, int):
         return None
-    return SnapshotVersion(cluster_id, (number, version))
+    return SnapshotVersion(cluster_id, (number, version), used=fields.get("used") is not False, led=fields.get("led") is True)
 
 
 def decode_lease(raw: bytes) -> float | None:

@@ -2,6 +2,9 @@
 
 A store has lost something when it is behind what a master has seen there: what a quorum has stored never goes away by itself. Who knows
 most brings it back. Latches say who knows how much, and those masters that were in line before are waited for.
+
+A master that never saw the cluster cannot tell a loss from a first start, and founds a new one if it comes first. As long as that one is
+vacant it gives way to a master that knows the old one.
 """
 
 from __future__ import annotations
@@ -18,6 +21,8 @@ from .store import Put
 Place = tuple[str, str]
 #: Epoch of the last leader, and the version of the commit node: both only rise in the life of a cluster.
 Rank = tuple[int, int]
+#: The kind of record that a leader writes without being asked for anything.
+BOOKKEEPING = "meta"
 
 
 @dataclass(slots=True)
@@ -39,6 +44,11 @@ class Snapshot:
         """The snapshot's age among those of one cluster: the highest is the newest."""
         return self.number, self.version
 
+    @property
+    def used(self) -> bool:
+        """Whether it holds anything of users: a worker, a driver, an application."""
+        return any(kind != BOOKKEEPING for kind, _ in self.raws)
+
     def stored(self, puts: Iterable[Put], version: int) -> None:
         """Note a transaction of this master that is durable."""
         self.version = version
@@ -56,6 +66,18 @@ class SnapshotVersion:
 
     cluster_id: str
     rank: Rank
+    used: bool = True
+    led: bool = False
+
+
+def vacant(mark: ClusterMark, kinds: Iterable[str]) -> bool:
+    """Tell whether nothing would be lost with a store's cluster. kinds: of its records. One with a floor was put there on purpose."""
+    return mark.floor == 0 and all(kind == BOOKKEEPING for kind in kinds)
+
+
+def rivals(known: Snapshot | SnapshotVersion | None, cluster_id: str) -> bool:
+    """Tell whether a master knows another cluster than this one, and one that is worth bringing back."""
+    return known is not None and known.cluster_id != cluster_id and known.used
 
 
 def behind(snapshot: Snapshot | None, mark: ClusterMark | None, rank: Rank) -> bool:
@@ -85,7 +107,10 @@ def founding_step(mine: Snapshot | None, others: Sequence[SnapshotVersion], miss
         return FoundingStep.YIELD
     if mine is None:
         return FoundingStep.WAIT if missing and patience_left else FoundingStep.FOUND
-    if any(other.cluster_id == mine.cluster_id and other.rank > mine.rank for other in others):
+    # Of two equal ones only the leader's is known to be whole: a standby's would put waiting drivers in doubt.
+    if any(other.cluster_id == mine.cluster_id and (other.rank, other.led) > (mine.rank, mine.led) for other in others):
+        return FoundingStep.YIELD
+    if not mine.used and any(rivals(other, mine.cluster_id) for other in others):
         return FoundingStep.YIELD
     return FoundingStep.WAIT if missing and patience_left else FoundingStep.RESTORE
 

@@ -1,7 +1,7 @@
 """Files in which a master on ZooKeeper keeps its snapshot over its own restart. Everything here blocks, for milliseconds.
 
 store.json        which cluster was at which place: after a loss of all data nobody founds another one before those who may know it are back
-store-copy.json   what it knew, written when it ends while ZooKeeper does not answer: that may be all that is left of the records. It is a
+store-copy.json   what it knew, written when it ends while ZooKeeper does not answer or lacks it: that may be all that is left. It is a
                   backup as `sparkd records` reads them, and goes as soon as the cluster is seen again. When another one is there instead,
                   it stays as store-copy-ID.json
 """
@@ -77,7 +77,7 @@ class SnapshotFiles:
             old.unlink(missing_ok=True)
 
     def save(self, snapshot: Snapshot) -> None:
-        """Save the snapshot: this master ends, and the store does not answer."""
+        """Save the snapshot: this master ends while the store does not answer or lacks it, or another cluster has taken its place."""
         if snapshot.cluster_id != self.cluster_id:
             return
         made_ms = now().wall_ms if snapshot.led else snapshot.seen_ms

@@ -17,7 +17,7 @@ import contextlib
 import logging
 import os
 import uuid
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 
 from ..clock import boot_s
 from ..core.values import Epoch
@@ -26,7 +26,7 @@ from ..tasks import Tasks, lasting
 from . import epoch as marks
 from . import founding, history, latchrecord, layout, lease
 from . import zookeeper_setup as setup
-from .api import Listener, MasterAddress, Misconfigured, StoredRecord
+from .api import Listener, MasterAddress, Misconfigured
 from .bridge import BadVersion, Bridge, BridgeError, Denied, Failed, NodeExists, NoNode, NotConnected, Op, OpError, Unanswered
 from .silence import Silence
 from .snapshot import FoundingStep, SnapshotVersion
@@ -112,7 +112,8 @@ class ZookeeperEngine(TransactionStore):
         self._stepped_down = True
         self._depose("closing")
         await self._release(0.6)
-        if self._snapshot is not None and not (self._answered and self._bridge is not None and self._bridge.connected):
+        reached = self._answered and self._bridge is not None and self._bridge.connected
+        if self._snapshot is not None and (self._store_lacks or not reached):
             self._snapshot_files.save(self._snapshot)
         self._closed = True
         for task in self._tasks:
@@ -122,13 +123,6 @@ class ZookeeperEngine(TransactionStore):
             self._lease_timer.cancel()
         if self._bridge is not None:
             await self._bridge.close(1.0)
-
-    async def peek(self) -> Sequence[StoredRecord]:
-        """Read the records as a standby."""
-        records = await super().peek()
-        if self._snapshot is not None and self._term is None and records:
-            self._snapshot_files.seen(self._snapshot.cluster_id)
-        return records
 
     def masters(self) -> tuple[MasterAddress, ...]:
         """Return every master whose latch is known, the leader first."""
@@ -410,6 +404,24 @@ class ZookeeperEngine(TransactionStore):
                 found = await setup.ground(bridge, self.place, self._latch)
             await self._claim(bridge, self._latch, found)
         self._see(line)
+        await self._give_way(bridge)
+
+    async def _give_way(self, bridge: Bridge) -> None:
+        """As the leader of a vacant cluster, go to the end of the line when another master knows the one before: see snapshot.py."""
+        term = self._term
+        if term is None or (self._snapshot is not None and self._snapshot.used):
+            return
+        if await self._founder.gives_way(bridge, self._latch, term.epoch.cluster_id) and term is self._term:
+            self._depose("another master knows the cluster that was here before")
+            await self._go_last()
+
+    async def _go_last(self) -> None:
+        """Give up the place in line; the next look joins anew."""
+        await self._release(1.0)
+        if not self._answered and not self._stepped_down:  # the latch would hold up all others for as long as this session lives
+            await self._new_session()
+            self._answered = True
+        self._wake.set()
 
     async def _ground(self, bridge: Bridge, latch: str) -> setup.Ground | None:
         """Read what a claim would start from, if there can be one. When that cannot be read, a claim that comes to it reports why."""
@@ -438,7 +450,7 @@ class ZookeeperEngine(TransactionStore):
         if not own:
             self._founder.join(master.url for master in self.masters() if master != self._me)
             pid, known = os.getpid(), self._snapshot
-            version = SnapshotVersion(known.cluster_id, known.rank) if known is not None else None
+            version = SnapshotVersion(known.cluster_id, known.rank, known.used, known.led) if known is not None else None
             self._latch_session_s = bridge.session_s
             lease_s = lease.length(bridge.session_s)
             self._latch_data = layout.encode_latch(self._me, pid, latchrecord.start_of(pid) or 0, latchrecord.boot_id(), version, lease_s)
@@ -471,11 +483,11 @@ class ZookeeperEngine(TransactionStore):
         """Become the leader. The claim is a quorum write, so reads after it see all that an earlier leader stored."""
         if self.settings.zookeeper_secret and not found.ours:
             await setup.secure(bridge, self.place)
-        if founding.lacks(self._snapshot, found):
+        if founding.lacks(self._snapshot, found) or await self._founder.displaces(bridge, self._snapshot, found):
+            self._store_lacks = True
             match await self._founder.take_step(bridge, latch, self._snapshot, self.clock()):
                 case FoundingStep.YIELD:
-                    await self._release(1.0)
-                    self._wake.set()
+                    await self._go_last()
                     return
                 case FoundingStep.WAIT:
                     asyncio.get_running_loop().call_later(founding.LOOK_S, self._wake.set)
@@ -511,4 +523,4 @@ class ZookeeperEngine(TransactionStore):
         self._beat.set()
         self._begin(term, sent, self._lease_session_s())
         self._arm_lease_timer()
-        self._snapshot_files.seen(mark.cluster_id)
+        self._belong_to(mark.cluster_id)

@@ -26,7 +26,8 @@ from . import layout, records
 from .api import Loaded, Misconfigured, NotLeader, SetAside, StoredRecord, StoreUnavailable
 from .bridge import BadVersion, Bridge, BridgeError, Denied, NodeExists, NoNode, NotConnected, Op, OpError, Unanswered
 from .leadership import LeasedEngine, Term
-from .snapshot import Snapshot, behind
+from .snapshot import Snapshot, behind, rivals, vacant
+from .snapshot_files import SnapshotFiles
 from .store import Known, Put, split
 from .waiting import wait_until_set
 from .zookeeper_setup import make
@@ -83,6 +84,8 @@ class TransactionStore(LeasedEngine[ZooKeeperTerm]):
     _connection_changed: asyncio.Event  # set, and replaced, with each change of the connection
     _ahead: Ahead
     _snapshot: Snapshot | None = None  # what was stored, as far as this master knows
+    _snapshot_files: SnapshotFiles
+    _store_lacks = False  # the snapshot may be all that is left
     _commits = 0
     _last_commit_ms = 0.0
 
@@ -136,8 +139,33 @@ class TransactionStore(LeasedEngine[ZooKeeperTerm]):
         """Keep the records that a standby has read, unless the store has lost some: see snapshot.py."""
         with contextlib.suppress(marks.BadCluster):
             cluster = marks.decode(mark) if mark else None
-            if cluster is not None and self._term is None and not behind(self._snapshot, cluster, (number, version)):
-                self._snapshot = Snapshot(cluster.cluster_id, number, version, False, now().wall_ms, self._ahead.parser.raws())
+            if self._term is not None:
+                return
+            raws = self._ahead.parser.raws()
+            if (
+                cluster is None
+                or behind(self._snapshot, cluster, (number, version))
+                or (rivals(self._snapshot, cluster.cluster_id) and vacant(cluster, (kind for kind, _ in raws)))
+            ):
+                self._store_lacks = True
+                return
+            self._belong_to(cluster.cluster_id)
+            self._snapshot = Snapshot(cluster.cluster_id, number, version, False, now().wall_ms, raws)
+
+    def _belong_to(self, cluster_id: str) -> None:
+        """Take the store's cluster for this master's own. What it knows of another one goes to a file: it may be all that is left."""
+        known, self._store_lacks = self._snapshot, False
+        if known is not None and rivals(known, cluster_id):
+            log.error(
+                "event=cluster_replaced cluster=%s by=%s why='another cluster is in use in its place: to go back, give the file that "
+                "event=copy_kept names to sparkd records import'",
+                known.cluster_id,
+                cluster_id,
+            )
+            known.led = False  # so that it is dated when it was read: others may have led since
+            self._snapshot_files.save(known)
+            self._snapshot = None
+        self._snapshot_files.seen(cluster_id)
 
     async def commit(self, batch: Sequence[Write], request_id: str) -> None:
         """Store a batch."""

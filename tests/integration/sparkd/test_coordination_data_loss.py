@@ -15,6 +15,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "unit" / "sparkd"))
 from coordination_suite import Master, contents, until
 from ensemble import Ensemble
 
+from sparkd.coordination import founding
+from sparkd.coordination.bridge import Bridge, NotConnected
 from sparkd.coordination.zookeeper import LOST_S, ZookeeperEngine
 from sparkd.settings import RecoverySettings
 
@@ -198,5 +200,42 @@ def test_masters_that_end_while_there_is_no_store_keep_what_they_know(servers: E
         states = {name: record["state"] for kind, name, record in contents(await a.engine.load()) if kind == "driver"}
         assert states == {"d": "FINISHED", "e": "UNKNOWN"}
         assert not (tmp_path / "a/store-copy.json").exists()
+
+    masters.run(steps)
+
+
+def test_a_master_that_ends_while_it_waits_at_the_empty_store_keeps_what_it_knows(servers, tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr(founding, "PATIENCE_S", 900.0)
+    masters = Masters(servers, tmp_path)
+    (tmp_path / "a").mkdir()
+
+    async def steps():
+        await masters.a.store("r1", ("driver", "d", {"state": "FINISHED"}))
+        await until(lambda: len(masters.a.engine.masters()) == 2, "it knows of the other one")
+        servers.kill()
+        await asyncio.gather(masters.b.engine.close(), asyncio.to_thread(masters.lose_all))
+        await until(lambda: "event=not_founded" in caplog.text, "it waits for the other one")
+
+    masters.run(steps)
+    assert "FINISHED" in (tmp_path / "a/store-copy.json").read_text()
+
+
+def test_a_latch_that_cannot_be_deleted_holds_nobody_up(servers, monkeypatch):
+    masters = Masters(servers)
+
+    async def cut_off(*_, **__):
+        monkeypatch.undo()
+        raise NotConnected("cut off")
+
+    async def yes(*_):
+        return True
+
+    async def steps():
+        monkeypatch.setattr(Bridge, "delete", cut_off)
+        monkeypatch.setattr(founding.Founder, "gives_way", yes)
+        masters.a.engine._wake.set()
+        await masters.b.hears("elected")
+        await masters.a.follows(masters.b.address)
+        assert masters.a.names() == ["elected", "deposed"]
 
     masters.run(steps)

@@ -15,6 +15,7 @@ from interop_world import LINES, python_home
 from spark_apps_world import Application
 from up_world import Judge, Traces, leading, until
 
+from sparkd.settings import RecoverySettings
 from sparkd.up import LocalCluster
 
 
@@ -43,6 +44,8 @@ def test_everything_goes_on(cluster: LocalCluster, tmp_path: Path) -> None:
     cluster.wait_driver(done, "FINISHED")
     until(lambda: len(traces.starts()) == 3)
     waits = cluster.submit(*traces.command("waits"), cores=2)
+    # A standby that has not seen the cluster yet may lead in between: that case has its own tests below.
+    until(lambda: all((cluster.directory / master.name / "store.json").exists() for master in cluster.ports.masters))
     with Judge(cluster) as judge:
         leader = leading(cluster).name
         lose_data(cluster)
@@ -52,6 +55,7 @@ def test_everything_goes_on(cluster: LocalCluster, tmp_path: Path) -> None:
             cluster.start_one(name)
         cluster.wait_driver(ends, "FAILED", timeout_s=60)
         assert leading(cluster).name == leader
+        until(lambda: len(judge.leaders()) >= 2)
     assert judge.two_leaders() == []
     epochs = [epoch for _, epoch in judge.leaders()]
     assert len(epochs) == 2 and epochs[0] < epochs[1]
@@ -66,6 +70,58 @@ def test_everything_goes_on(cluster: LocalCluster, tmp_path: Path) -> None:
     for driver in (long, after):
         cluster.wait_driver(driver, "FINISHED")
     assert sorted(traces.starts()) == ["after", "done", "ends", "long", "waits"]
+
+
+def let_a_blank_master_come_first(cluster):
+    """The standby loses its disk with ZooKeeper, and founds a new cluster. Return the name of the former leader, which is paused."""
+    former = leading(cluster).name
+    (blank,) = (master.name for master in cluster.ports.masters if master.name != former)
+    cluster.pause(former)
+    lease_over = time.monotonic() + RecoverySettings().session_timeout_s
+    cluster.kill(blank, restart=False)
+    (cluster.directory / blank / "store.json").unlink(missing_ok=True)
+    lose_data(cluster)
+    cluster.start_one("zookeeper-1")
+    cluster.start_one(blank)
+    until(lambda: cluster.statuses()[blank] == "ALIVE", 60)
+    time.sleep(max(0, lease_over - time.monotonic()))  # until then it would say ALIVE of the old cluster
+    return former
+
+
+def test_a_new_cluster_gives_way_to_the_master_that_knows_the_old_one(cluster, tmp_path):
+    traces, stop = Traces(tmp_path / "traces"), tmp_path / "stop"
+    long = cluster.submit(*traces.command("long", f"until [ -e {stop} ]; do sleep 0.1; done; exit 3"))
+    cluster.wait_driver(long, "RUNNING")
+    waits = cluster.submit(*traces.command("waits"), cores=3)
+    former = let_a_blank_master_come_first(cluster)
+    with Judge(cluster) as judge:
+        cluster.resume(former)
+        assert cluster.wait_alive(60) == former
+    assert judge.two_leaders() == []
+    cluster.stop(former)  # the other one has come over, too
+    assert cluster.wait_alive(60) != former
+    stop.touch()
+    assert cluster.wait_driver(long, "FAILED")["exit_code"] == 3
+    assert cluster.client().driver(waits)["state"] == "UNKNOWN", "the other master may have started or killed it, and forgotten"
+    assert traces.starts() == ["long"]
+
+
+def test_a_new_cluster_that_has_taken_work_stays_and_the_old_one_is_kept_in_a_file(cluster, tmp_path):
+    traces = Traces(tmp_path / "traces")
+    old = cluster.submit(*traces.command("old"))
+    cluster.wait_driver(old, "FINISHED")
+    former = let_a_blank_master_come_first(cluster)
+    new = cluster.submit(*traces.command("new"))
+    cluster.resume(former)
+    (kept,) = until(lambda: list((cluster.directory / former).glob("store-copy-*.json")), 60)
+    assert {row["id"]: row["state"] for row in cluster.client().drivers()} == {new: "SUBMITTED"}
+    cluster.client().kill(new)
+    for master in cluster.ports.masters:
+        cluster.stop(master.name)
+    records(cluster, "import", str(kept))
+    cluster.start_one(former)
+    cluster.wait_alive(60)
+    assert {row["id"]: row["state"] for row in cluster.client().drivers()} == {old: "FINISHED"}
 
 
 def test_a_backup_brings_it_back_when_no_master_knows_it_any_more(cluster: LocalCluster, tmp_path: Path) -> None:

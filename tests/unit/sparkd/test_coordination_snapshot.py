@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 import os
 from pathlib import Path
 from types import SimpleNamespace
@@ -12,7 +13,7 @@ import pytest
 from sparkd.coordination import backup, history, layout
 from sparkd.coordination.api import MasterAddress
 from sparkd.coordination.epoch import ClusterMark
-from sparkd.coordination.snapshot import FoundingStep, Snapshot, SnapshotVersion, behind, difference, founding_step
+from sparkd.coordination.snapshot import FoundingStep, Snapshot, SnapshotVersion, behind, difference, founding_step, vacant
 from sparkd.coordination.snapshot_files import KEPT, SnapshotFiles
 from sparkd.coordination.store import Put
 from sparkd.coordination.zookeeper import ZookeeperEngine
@@ -47,9 +48,35 @@ def test_whose_turn_it_is() -> None:
     assert founding_step(None, [], missing=False, patience_left=True) is FoundingStep.FOUND
     assert founding_step(None, [less], missing=False, patience_left=True) is FoundingStep.YIELD
     assert founding_step(snapshot(), [less, more], missing=False, patience_left=True) is FoundingStep.YIELD
-    assert founding_step(snapshot(), [less, foreign], missing=False, patience_left=True) is FoundingStep.RESTORE
+    used = dataclasses.replace(snapshot(), raws={("worker", "w"): b"1"})
+    assert founding_step(used, [less, foreign], missing=False, patience_left=True) is FoundingStep.RESTORE
     assert founding_step(snapshot(), [less], missing=True, patience_left=True) is FoundingStep.WAIT
     assert founding_step(snapshot(), [less], missing=True, patience_left=False) is FoundingStep.RESTORE
+
+
+@pytest.mark.parametrize(("used", "step"), [(True, FoundingStep.YIELD), (False, FoundingStep.RESTORE)])
+def test_an_unused_cluster_yields_only_to_a_used_one(used, step):
+    """Else two unused ones would yield to each other for ever."""
+    latch = layout.encode_latch(MasterAddress("h", 7077), 1, 2, "boot", SnapshotVersion("other", (1, 1), used))
+    mine = dataclasses.replace(snapshot(), raws={("meta", "counters"): b"1"})
+    assert founding_step(mine, [layout.decode_snapshot_version(latch)], missing=False, patience_left=True) is step
+
+
+@pytest.mark.parametrize(("led", "other_led"), [(False, True), (True, False), (False, False), (True, True)])
+def test_of_two_equal_copies_the_leaders_is_restored(led, other_led):
+    mine = dataclasses.replace(snapshot(), led=led)
+    latch = layout.encode_latch(MasterAddress("h", 7077), 1, 2, "boot", SnapshotVersion("c", mine.rank, led=other_led))
+    step = founding_step(mine, [layout.decode_snapshot_version(latch)], missing=False, patience_left=True)
+    assert step is (FoundingStep.YIELD if other_led and not led else FoundingStep.RESTORE)
+
+
+def test_a_latch_of_an_earlier_version_counts_as_used():
+    assert layout.decode_snapshot_version(b'{"format": 1, "knows": ["c", 100, 7]}').used
+
+
+def test_which_cluster_is_vacant():
+    assert [kind for kind in (*layout.KINDS, "of-a-later-version") if vacant(ClusterMark("c"), [kind])] == ["meta"]
+    assert not vacant(ClusterMark("c", floor=5), []), "carried or restored there"
 
 
 def test_a_copy_follows_its_leaders_transactions() -> None:
