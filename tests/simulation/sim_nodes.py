@@ -123,7 +123,7 @@ class Sim:
         sim = self
 
         class SimRun(Run):
-            def __init__(self, control: Path) -> None:
+            def __init__(self, control: Path, _layout: object) -> None:
                 super().__init__(sim, control)
 
         control = SimpleNamespace(connect=self.connect, ControlError=ControlError, Connection=End)
