@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import importlib.machinery
 import importlib.util
 import sys
@@ -13,13 +14,14 @@ import yaml
 ROOT = Path(__file__).resolve().parents[2]
 
 
-def specified() -> set[str]:
+@functools.cache
+def specified() -> frozenset[str]:
     """Return every variable of every role's argument_specs."""
     names: set[str] = set()
     for path in (ROOT / "roles").glob("*/meta/argument_specs.yml"):
         for entry in yaml.safe_load(path.read_text())["argument_specs"].values():
             names |= set(entry.get("options") or {})
-    return names
+    return frozenset(names)
 
 
 def script(name: str) -> ModuleType:

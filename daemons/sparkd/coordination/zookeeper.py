@@ -114,6 +114,8 @@ class ZookeeperEngine(TransactionStore):
         await self._release(0.6)
         reached = self._answered and self._bridge is not None and self._bridge.connected
         if self._snapshot is not None and (self._store_lacks or not reached):
+            if self._store_lacks:
+                self._snapshot.led = False  # as in `_belong_to`
             self._snapshot_files.save(self._snapshot)
         self._closed = True
         for task in self._tasks:

@@ -129,8 +129,9 @@ class TransactionStore(LeasedEngine[ZooKeeperTerm]):
                         with contextlib.suppress(records.Unreadable):  # the leader's to set aside
                             ahead.parser.decode(raw, kind, name)
                             seen.add((kind, name))
+                mark = await bridge.data(self.place.cluster)
                 ahead.records, ahead.commit = ahead.parser.only(seen), (stat.czxid, stat.version)
-                self._remember(await bridge.data(self.place.cluster), layout.decode_commit(last)[2], stat.version)
+                self._remember(mark, layout.decode_commit(last)[2], stat.version)
         except BridgeError:
             return ()
         return ahead.records

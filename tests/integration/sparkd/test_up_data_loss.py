@@ -35,6 +35,10 @@ def lose_data(cluster: LocalCluster) -> None:
         shutil.rmtree(cluster.directory / name / "data" / "version-2")
 
 
+def wait_until_all_masters_know_it(cluster):
+    until(lambda: all((cluster.directory / master.name / "store.json").exists() for master in cluster.ports.masters), 60)
+
+
 def test_everything_goes_on(cluster: LocalCluster, tmp_path: Path) -> None:
     traces = Traces(tmp_path / "traces")
     stop, late = tmp_path / "stop", tmp_path / "late"
@@ -44,8 +48,7 @@ def test_everything_goes_on(cluster: LocalCluster, tmp_path: Path) -> None:
     cluster.wait_driver(done, "FINISHED")
     until(lambda: len(traces.starts()) == 3)
     waits = cluster.submit(*traces.command("waits"), cores=2)
-    # A standby that has not seen the cluster yet may lead in between: that case has its own tests below.
-    until(lambda: all((cluster.directory / master.name / "store.json").exists() for master in cluster.ports.masters))
+    wait_until_all_masters_know_it(cluster)  # one that does not has its own tests below
     with Judge(cluster) as judge:
         leader = leading(cluster).name
         lose_data(cluster)
@@ -74,12 +77,13 @@ def test_everything_goes_on(cluster: LocalCluster, tmp_path: Path) -> None:
 
 def let_a_blank_master_come_first(cluster):
     """The standby loses its disk with ZooKeeper, and founds a new cluster. Return the name of the former leader, which is paused."""
+    wait_until_all_masters_know_it(cluster)
     former = leading(cluster).name
     (blank,) = (master.name for master in cluster.ports.masters if master.name != former)
     cluster.pause(former)
     lease_over = time.monotonic() + RecoverySettings().session_timeout_s
     cluster.kill(blank, restart=False)
-    (cluster.directory / blank / "store.json").unlink(missing_ok=True)
+    (cluster.directory / blank / "store.json").unlink()
     lose_data(cluster)
     cluster.start_one("zookeeper-1")
     cluster.start_one(blank)
