@@ -374,9 +374,10 @@ class Pool:
     async def _found(self, process: ActiveProcess) -> Exit | None:
         """Return how an earlier worker's run ended, waiting for that if need be; None if it was never started."""
         attempt = self.layout.attempt(process.ref)
-        if not attempt.exists():  # moved or deleted since this worker's start
+        pattern = f"{process.report.runs}-*"
+        if not any(attempt.glob(pattern)):  # perhaps moved or deleted since this worker's start
             await self._mend()
-        runs = sorted(attempt.glob(f"{process.report.runs}-*"), key=lambda path: int(path.name.partition("-")[2]))
+        runs = sorted(attempt.glob(pattern), key=lambda path: int(path.name.partition("-")[2]))
         if not runs:
             return None if was_prepared(attempt) else Exit(lost=DELETED, ended_ms=wall_ms())
         process.run = Run(runs[-1], self.layout)

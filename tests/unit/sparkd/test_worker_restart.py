@@ -269,7 +269,11 @@ def test_whose_files_are_moved_or_deleted_while_the_worker_runs_ends_as_itself(
     asyncio.run(story())
 
 
-@pytest.mark.parametrize("tidy", [move_all, delete_runs])
+def delete_only_the_run(control):
+    shutil.rmtree(next(control.glob("run/*/*/1-1")))
+
+
+@pytest.mark.parametrize("tidy", [move_all, delete_runs, delete_only_the_run])
 def test_whose_files_go_just_before_it_is_adopted_ends_as_itself(tmp_path, monkeypatch, tidy):
     layout, work = where(tmp_path / "work"), tmp_path / "work/driver-1/1"
 
@@ -289,6 +293,7 @@ def test_whose_files_go_just_before_it_is_adopted_ends_as_itself(tmp_path, monke
             await until(lambda: (run := again._pool.active[ref()].run) and run.started, "it is adopted")
             (work / "go").touch()
             assert (await master.report("FAILED")).exit_code == 5
+            assert (work / "ran").read_text() == "x\n"
         await master.stop()
 
     asyncio.run(story())
