@@ -65,10 +65,6 @@ class Founder:
                 bridge.drop(why)  # another server may know better
                 self._say(f"cluster {snapshot.cluster_id} is gone from {self.place.base}, and is not brought back yet: {why}")
                 return FoundingStep.WAIT
-            mark = _readable(await bridge.data(self.place.cluster))
-            if mark is not None and mark.cluster_id != snapshot.cluster_id:
-                # First, or the records of an interrupted restore would pass for the vacant cluster's.
-                await bridge.transaction([Op("check", latch), Op("delete", self.place.cluster)])
             # One that was in line may have led after this one did, unless it is back and remembers.
             witnesses = {url for url, known in present if known is not None and known.cluster_id == snapshot.cluster_id}
             await restore(bridge, self.place, latch, snapshot, whole=snapshot.led and self._former <= witnesses)
@@ -122,6 +118,10 @@ async def restore(bridge: Bridge, place: Place, latch: str, snapshot: Snapshot, 
     whole: nothing can have been stored since. Else drivers that may have been started or have ended are in doubt.
     """
     wanted = snapshot.raws if whole else doubted(snapshot.raws.items(), snapshot.seen_ms, "its last leader is gone with the store")
+    former = _readable(await bridge.data(place.cluster))
+    if former is not None and former.cluster_id != snapshot.cluster_id:
+        # First, or the records of an interrupted restore would pass for the other cluster's.
+        await bridge.transaction([Op("check", latch), Op("delete", place.cluster)])
     kinds = await bridge.children(place.records)
     for kind in sorted({kind for kind, _ in wanted} - {*kinds}):
         await make(bridge, place.kind(kind))

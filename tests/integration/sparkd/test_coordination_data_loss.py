@@ -15,7 +15,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "unit" / "sparkd"))
 from coordination_suite import Master, contents, until
 from ensemble import Ensemble
 
-from sparkd.coordination import founding
+from sparkd.clock import wall_ms
+from sparkd.coordination import backup, backup_io, founding, records
 from sparkd.coordination.bridge import Bridge, NotConnected
 from sparkd.coordination.zookeeper import LOST_S, ZookeeperEngine
 from sparkd.settings import RecoverySettings
@@ -239,3 +240,22 @@ def test_a_latch_that_cannot_be_deleted_holds_nobody_up(servers, monkeypatch):
         assert masters.a.names() == ["elected", "deposed"]
 
     masters.run(steps)
+
+
+def test_records_of_an_import_that_is_cut_off_do_not_pass_for_the_former_clusters(servers, monkeypatch):
+    masters = Masters(servers)
+    masters.run(lambda: masters.a.store("r1", ("driver", "d", {"state": "FINISHED"})))
+    settings = masters.a.engine.settings
+    raws = {("worker", "w"): records.encode("worker", "w", 1, {"state": "ALIVE"})}
+    other = backup.Backup("other", 5, wall_ms(), False, "ZOOKEEPER", raws)
+
+    def cut_off(_mark):
+        raise RuntimeError("after the records, before the mark")
+
+    with monkeypatch.context() as patch, pytest.raises(RuntimeError, match="before the mark"):
+        patch.setattr(founding.marks, "encode", cut_off)
+        backup_io.write(settings, other, untouched=True)
+    with pytest.raises(backup_io.Refused, match="use another place"):
+        backup_io.write(settings, other, untouched=True)
+    found = backup_io.read(settings)
+    assert (found.cluster_id, found.raws) == ("", raws)
