@@ -11,6 +11,7 @@ connections to the masters open, and polls ZooKeeper less often.
 from __future__ import annotations
 
 import argparse
+import codecs
 import http.client
 import json
 import os
@@ -37,6 +38,8 @@ ALIVE = "ALIVE"
 #: The minimum seconds between two polls of a ZooKeeper server over TLS. The server closes the connection after each command, and each
 #: handshake costs it up to 70 ms of CPU time.
 TLS_SERVER_INTERVAL_S = 1.0
+#: The codecs that Python imports on first use: for host names, for /proc/pressure/cpu, and for the encodings that `json.loads` detects.
+CODECS = ("idna", "punycode", "ascii", "utf-8-sig", "utf-16-be", "utf-16-le", "utf-32-be", "utf-32-le")
 
 Answer = dict[str, Any]
 
@@ -195,6 +198,9 @@ def target(text: str) -> tuple[str, str, int]:
 
 def switch_user(name: str) -> None:
     """Give up root's privileges. Linux then prevents other processes of the user `name` from reading this process's memory."""
+    # The user may be unable to read this interpreter's library, so nothing may be imported after the switch.
+    for codec in CODECS:
+        codecs.lookup(codec)
     account = pwd.getpwnam(name)
     os.initgroups(name, account.pw_gid)
     os.setgid(account.pw_gid)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import socketserver
+import ssl
 import sys
 import threading
 import time
@@ -58,7 +59,7 @@ def http(reply: Callable[[str, str, bytes], Reply | None]) -> Iterator[int]:
 
 
 @contextmanager
-def tcp(answer: Callable[[bytes], bytes | Iterator[bytes]]) -> Iterator[int]:
+def tcp(answer: Callable[[bytes], bytes | Iterator[bytes]], context: ssl.SSLContext | None = None) -> Iterator[int]:
     """Send one response per connection after the first read, as a ZooKeeper server does. The response may be sent in parts."""
 
     class Handler(socketserver.BaseRequestHandler):
@@ -71,6 +72,8 @@ def tcp(answer: Callable[[bytes], bytes | Iterator[bytes]]) -> Iterator[int]:
 
     socketserver.ThreadingTCPServer.allow_reuse_address = True
     server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler)
+    if context:
+        server.socket = context.wrap_socket(server.socket, server_side=True)
     with serving(server):
         yield int(server.server_address[1])
 

@@ -11,12 +11,12 @@ import subprocess
 import sys
 import tempfile
 import threading
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
 from certificates import Authority
-from drill_servers import FILES, lines
+from drill_servers import FILES, http, lines, tcp
 from tls_servers import TOKEN, mutual_context, serve, write_access
 
 from sparkd.util.tls import server_context
@@ -87,6 +87,43 @@ def test_the_observer_reads_root_only_credentials_and_then_switches_user(ca: Aut
             process.terminate()
         assert out.stat().st_uid == pwd.getpwnam("nobody").pw_uid
         assert "ALIVE" in {line["status"] for line in lines(out, "master")} and TOKEN not in out.read_text()
+
+
+#: Runs the observer. In place of the user switch, every later import is reported and fails.
+WITHOUT_IMPORTS = """
+import os, sys
+sys.path.insert(0, sys.argv.pop(1))
+import observer
+class Unreadable:
+    def find_spec(name, *_):
+        os.write(2, f"import of {name}".encode())
+        raise ImportError(name)
+os.initgroups = os.setgid = lambda *_: None
+os.setuid = lambda _: sys.meta_path.insert(0, Unreadable)
+observer.main()
+"""
+
+
+@pytest.mark.parametrize(("tls", "encoding"), [(True, "utf-8"), (False, "utf-8"), (False, "utf-8-sig"), (False, "utf-16-le")])
+def test_the_observer_imports_nothing_after_it_switches_user(ca: Authority, access: Path, tls: bool, encoding: str) -> None:
+    out, page, mode = access / "observer.jsonl", PAGE.decode().encode(encoding), b"Mode: leader\n"
+    out.touch()
+    with ExitStack() as stack:
+        if tls:
+            master = stack.enter_context(serve(page, server_context(ca.issue("server")), needs_token=True)).port
+        else:
+            master = stack.enter_context(http(lambda *_: (200, page)))
+        server = stack.enter_context(tcp(lambda _: mode, mutual_context(ca) if tls else None))
+        options = [f"--master=a=127.0.0.1:{master}", f"--server=z=127.0.0.1:{server}", "--epochs", "--user=nobody", f"--out={out}"]
+        options += [f"--web-access={access}", f"--zookeeper-access={access}"] if tls else []
+        command = [sys.executable, "-I", "-S", "-c", WITHOUT_IMPORTS, str(FILES), *options, "--seconds=30"]
+        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as process:
+            while process.poll() is None and not all(text in out.read_text() for text in ('"epoch":7', '"leader"')):
+                threading.Event().wait(0.05)
+            process.terminate()
+            assert process.communicate()[1] == ""
+    assert 7 in [line["epoch"] for line in lines(out, "master") if line["status"]]
+    assert "leader" in [line["mode"] for line in lines(out, "server")]
 
 
 def test_the_submitting_programs_use_tls_and_the_token(ca: Authority, access: Path, tmp_path: Path) -> None:
