@@ -7,7 +7,6 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -55,6 +54,45 @@ def test_bootstrap_rejects_an_old_python(tmp_path: Path) -> None:
     assert "Python 3.9.2 is too old: 3.11 or newer is needed" in result.stderr
 
 
+def run_bootstrap(directory: Path, programs: dict[str, str], selected: str = "") -> subprocess.CompletedProcess[str]:
+    """Run a copy of scripts/bootstrap with mock programs. The directory `bin` is first on PATH, and `system` replaces /usr/bin/python3."""
+    script = (ROOT / "scripts/bootstrap").read_text().replace("/usr/bin/python3", "./system")
+    for name, text in {"scripts/bootstrap": script, "bin/git": "", "bin/ssh": "", **programs}.items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_text(f"#!/bin/sh\n{text}\n")
+        (directory / name).chmod(0o755)
+    return run(str(directory / "scripts/bootstrap"), env={"PATH": f"{directory}/bin:{os.environ['PATH']}", "SPARK_HA_PYTHON": selected})
+
+
+def python(name: str, failing: str = "nothing") -> str:
+    """Return a mock interpreter that prints `name`, and fails if its arguments contain `failing`."""
+    return f'case "$*" in *{failing}*) exit 1 ;; esac; echo {name}'
+
+
+@pytest.mark.parametrize(
+    ("programs", "selected", "expected"),
+    [
+        ({".venv/bin/python": python("./other")}, "python3", "path"),
+        ({".venv/bin/python": python("./other")}, "", "other"),
+        ({".venv/bin/python": "exit 127"}, "", "system"),
+        ({"system": python("system", "version_info")}, "", "path"),
+        ({"system": python("system", "ensurepip")}, "", "path"),
+        ({"system": python("system", "ensurepip"), "bin/sudo": "exit 0"}, "", "system"),
+    ],
+    ids=["variable", "existing venv", "broken venv", "old system Python", "no venv module and no root", "no venv module but sudo"],
+)
+def test_bootstrap_selects_the_interpreter(tmp_path: Path, programs: dict[str, str], selected: str, expected: str) -> None:
+    machine = {"bin/id": "echo 1000", "bin/sudo": "exit 1", "bin/apt-get": "", "bin/python3": python("path")}
+    result = run_bootstrap(tmp_path, {**machine, "system": python("system"), "other": python("other"), **programs}, selected)
+    assert f"Creating .venv with {expected}\n" in result.stdout, result.stderr
+
+
+def test_bootstrap_removes_no_package_and_shows_the_conflict(tmp_path: Path) -> None:
+    apt = 'case "$*" in *--no-remove*) echo "REMOVED: rival"; exit 100 ;; esac'
+    result = run_bootstrap(tmp_path, {"bin/id": "echo 0", "bin/apt-get": apt, "system": python("system", "ensurepip")})
+    assert result.returncode == 1 and "REMOVED: rival" in result.stderr
+
+
 def test_bootstrap_rejects_an_unknown_option() -> None:
     assert run(str(ROOT / "scripts/bootstrap"), "--wrong").returncode == 2
 
@@ -71,20 +109,16 @@ def test_make_test_needs_no_containers_and_ends_with_pytest() -> None:
     assert names.index("yamllint") < names.index("Unit tests"), "fast checks must run before slow tests"
 
 
-CI_STAGES = ["tools", "molecule-ci", "lint", "unit", "integration-core", "plays-ci", "integration-extra"]
+CI_STAGES = ["lint", "unit", "integration-core", "molecule-ci", "plays-ci", "integration-extra"]
 
 
 def run_ci(directory: Path, recipe: str) -> subprocess.CompletedProcess[str]:
     """Run .ci/run with a Makefile in which every stage has the given recipe, and `test` has its real prerequisites."""
-    for name in (".ci/run", "scripts/side-by-side"):
-        (directory / name).parent.mkdir()
-        shutil.copy2(ROOT / name, directory / name)
-    (directory / ".venv/bin").mkdir(parents=True)
-    (directory / ".venv/bin/python").symlink_to(sys.executable)
+    shutil.copytree(ROOT / ".ci", directory / ".ci")
     (test,) = re.findall(r"^test:.*", (ROOT / "Makefile").read_text(), re.MULTILINE)
     stages = " ".join(CI_STAGES)
     (directory / "Makefile").write_text(f".PHONY: test {stages}\n{test}\n{stages}:\n\t@{recipe}\n")
-    return run(str(directory / ".ci/run"), env={"MAKEFLAGS": "--no-print-directory"})
+    return run(str(directory / ".ci/run"), env={"MAKEFLAGS": "--no-print-directory", "SPARK_HA_PYTHON": ""})
 
 
 @pytest.mark.parametrize("failing", CI_STAGES)
@@ -94,13 +128,9 @@ def test_ci_fails_if_any_stage_fails(tmp_path: Path, failing: str) -> None:
     assert failing in result.stdout.splitlines()
 
 
-def test_ci_runs_each_stage_once_and_only_lint_and_unit_tests_beside_molecule(tmp_path: Path) -> None:
-    # Molecule ends after the unit tests, so a stage that does not wait for Molecule would be recorded before it.
-    wait = "if [ $@ = molecule-ci ]; then until grep -qx unit order; do sleep 0.05; done; sleep 0.5; fi"
-    result = run_ci(tmp_path, f"{wait}; echo $@ >>order")
-    assert result.returncode == 0, result.stdout + result.stderr
-    order = (tmp_path / "order").read_text().split()
-    assert order == ["tools", "lint", "unit", "molecule-ci", "integration-core", "plays-ci", "integration-extra"]
+def test_ci_runs_each_stage_once_and_selects_no_python(tmp_path: Path) -> None:
+    result = run_ci(tmp_path, "echo $@ $$SPARK_HA_PYTHON")
+    assert (result.returncode, result.stdout.splitlines()) == (0, CI_STAGES), result.stderr
 
 
 @pytest.mark.parametrize("script", sorted(p.name for p in (ROOT / "scripts").iterdir() if p.is_file()))
