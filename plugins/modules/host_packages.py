@@ -11,6 +11,7 @@ short_description: Install missing distribution packages
 description:
   - If all packages are installed, the module does nothing and needs no package mirror.
   - Otherwise runs apt-get, dnf or zypper, without recommended packages. The host needs no Python.
+  - An installation never removes a package. If it would have to, the module fails and names that package.
   - The Debian names sudo, tar, gzip, procps, openssh-client and dbus are translated for other distributions. These packages are
     installed only if their program is missing.
 options:

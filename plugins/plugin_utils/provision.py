@@ -89,6 +89,11 @@ class Provisioner:
         if not self._check_mode:
             self._survey = None
             code, output = self.run(platforms.install_command(manager, missing, cache_valid_s))
+            if code and (conflicts := platforms.conflicts(output)):
+                raise ValueError(
+                    f"{manager} cannot install {', '.join(missing)} without removing {', '.join(conflicts)}. Nothing was removed. "
+                    "Resolve the conflict manually, and run the playbook again."
+                )
             if code:
                 raise ValueError(f"{manager} could not install {', '.join(missing)}: {_tail(output)}. Check the host's repositories.")
         self._changed(f"{'would install' if self._check_mode else 'installed'} {', '.join(missing)}")

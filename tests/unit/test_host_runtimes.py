@@ -234,6 +234,34 @@ def test_zypper_exit_codes(tmp_path: Path, exit_code: int, succeeds: bool) -> No
     assert (done.returncode == 0) is succeeds
 
 
+ZYPPER_PLAN = "The following package is going to be REMOVED:\n  rival\n\n1 new package to install, 1 to remove.\n"
+
+
+def test_zypper_installs_nothing_if_it_would_remove_a_package(tmp_path: Path) -> None:
+    zypper = f'case "$*" in *--dry-run*) echo "{ZYPPER_PLAN}" ;; *) echo installed ;; esac'
+    done = shell(platforms.install_command("zypper", ["tar"], 0), tmp_path, zypper=zypper)
+    assert (done.returncode, platforms.conflicts(done.stdout)) == (1, ["rival"]) and "installed" not in done.stdout
+
+
+def test_dnf_protects_all_installed_packages(tmp_path: Path) -> None:
+    done = shell(platforms.install_command("dnf", ["tar"], 0), tmp_path, rpm="echo bash,rival,", dnf='echo "$@"')
+    assert "--setopt=protected_packages=bash,rival," in done.stdout.split()
+
+
+@pytest.mark.parametrize(
+    ("output", "names"),
+    [
+        ("The following packages will be REMOVED:\r\n  a b\r\n  c\r\nThe following NEW packages will be installed:\r\n  d\r\n", "a b c"),
+        (" Problem: The operation would result in removing the following protected packages: a, b\n", "a b"),
+        (" Problem: problem with installed package a-1-1.noarch\n  - conflicting requests\n", "a-1-1.noarch"),
+        (" Solution 1: deinstallation of a-1-1.noarch\n Solution 2: do not install d-1-1.noarch\n", "a-1-1.noarch"),
+        ("E: Unable to locate package d\n", ""),
+    ],
+)
+def test_conflicting_packages_are_found_in_the_output(output: str, names: str) -> None:
+    assert platforms.conflicts(output) == names.split()
+
+
 @pytest.mark.parametrize(("age", "exit_code", "calls"), [(5, 0, "tar"), (5, 100, "tar update tar"), (500, 0, "update tar")])
 def test_apt_updates_its_lists_only_when_necessary(tmp_path: Path, age: int, exit_code: int, calls: str) -> None:
     mocks = {"apt_get": f'for last; do :; done; echo "$last"; exit {exit_code}', "date": f"echo {age}", "stat": "echo 0"}

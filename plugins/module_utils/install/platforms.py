@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -139,17 +140,33 @@ _APT = "apt-get -q -y -o DPkg::Lock::Timeout=120 -o Dpkg::Use-Pty=0 -o Dpkg::Opt
 
 
 def install_command(manager: str, names: Sequence[str], cache_valid_s: int) -> str:
-    """Return the command that installs packages without their recommended packages."""
+    """Return the command that installs packages without their recommended packages. It fails instead of removing a package."""
     packages = shlex.join(names)
+    # dnf and zypper fail on a conflict, but they remove a package that a new package obsoletes. Neither has an option like --no-remove.
     if manager == "dnf":
-        return f"{_ENVIRONMENT}dnf -q -y --setopt=install_weak_deps=False install {packages}"
+        protected = "--setopt=protected_packages=\"$(rpm --query --all --queryformat='%{NAME},')\""
+        return f"{_ENVIRONMENT}dnf -q -y --setopt=install_weak_deps=False {protected} install {packages}"
     if manager == "zypper":
+        install = "zypper --quiet --non-interactive install --no-recommends"
+        guard = f'plan=$({install} --dry-run {packages}); case $plan in *REMOVED:*) echo "$plan"; exit 1 ;; esac'
         # Exit codes 102 and 103 recommend a restart, and 106 reports that an unrelated repository was skipped.
-        install = f"zypper --quiet --non-interactive install --no-recommends {packages}"
-        return f"{_ENVIRONMENT}{install} || case $? in 102|103|106) ;; *) exit 1 ;; esac"
+        return f"{_ENVIRONMENT}{guard}; {install} {packages} || case $? in 102|103|106) ;; *) exit 1 ;; esac"
     install = f"{_APT} --no-install-recommends --no-remove install {packages}"
     current = f"[ $(($(date +%s) - $(stat -c %Y /var/lib/apt/lists || echo 0))) -lt {cache_valid_s:d} ]"
     return f"{_ENVIRONMENT}{current} && {install} || {{ {_APT} update; {install}; }}"
+
+
+_CONFLICTS = (
+    r"REMOVED:\r?\n((?: .*\n)+)",  # apt-get and zypper
+    r"removing the following protected packages: (.+)",  # dnf
+    r"problem with installed package (\S+)",  # dnf
+    r"deinstallation of (\S+)",  # zypper
+)
+
+
+def conflicts(output: str) -> list[str]:
+    """Return the installed packages that a failed `install_command` would have had to remove."""
+    return sorted({name for pattern in _CONFLICTS for names in re.findall(pattern, output) for name in names.replace(",", " ").split()})
 
 
 def upgrade_command(manager: str) -> str:
