@@ -1,9 +1,8 @@
 ---
 # These package names are the same in Debian 12, Debian 13 and Ubuntu 24.04. netavark and aardvark-dns must be installed before podman
-# first runs, because podman stores its network backend. runc is needed because crun does not support cgroup v1.
+# first runs, because podman stores its network backend. podman depends on a container runtime, which is crun by default.
 _lab_controller_packages:
   - podman
-  - runc
   - netavark
   - aardvark-dns
   - iptables
@@ -12,6 +11,11 @@ _lab_controller_packages:
   - openssh-client
   - debian-archive-keyring
   - iproute2
+# crun does not support cgroup v1. An existing runc is used, because the package runc conflicts with Docker's containerd.io.
+_lab_needs_runc: "{{ _lab_cgroup_v2_file is not exists and _lab_runc_paths | select('exists') | list == [] }}"
+_lab_cgroup_v2_file: /sys/fs/cgroup/cgroup.controllers
+_lab_runc_paths: [/usr/local/sbin/runc, /usr/sbin/runc, /sbin/runc, /usr/local/bin/runc, /usr/bin/runc, /bin/runc]
+_lab_has_dpkg: "{{ '/usr/bin/dpkg-query' is exists }}"
 
 _lab_cache_volume: "{{ cluster_cache_dir }}:{{ cluster_host_cache_dir }}:ro"
 # Each container gets its own apt cache for each distribution. apt locks the cache directory, so containers cannot share it.
