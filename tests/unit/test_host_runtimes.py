@@ -139,6 +139,16 @@ def test_an_old_interpreter_in_the_inventory_is_rejected() -> None:
     assert (problem.variable, problem.hosts) == ("ansible_python_interpreter", ("h0", "h1"))
 
 
+def test_an_interpreter_in_a_private_directory_is_a_warning(tmp_path: Path) -> None:
+    tmp_path.chmod(0o700)
+    python = tmp_path / "python3"
+    python.symlink_to(sys.executable)
+    measured = survey.parse(shell(survey.command([str(python)], root=str(tmp_path)), tmp_path).stdout) or {}
+    found = host("debian 12", "3.11", pythons={str(python): measured["pythons"][str(python)]})
+    (problem,) = problems(found, interpreter=str(python))
+    assert problem.warning and "not accessible to other users" in problem.problem
+
+
 def test_mixed_python_versions_are_a_warning() -> None:
     (problem,) = problems(host("debian 12", "3.11"), host("rocky 9", "3.9"))
     assert problem.warning and "3.11 on h0, 3.12 on h1" in problem.problem

@@ -18,11 +18,14 @@ Survey = Mapping[str, Any]
 
 # This code must run on every Python 3, so that the version of an old interpreter can be reported.
 _PYTHON_CHECK = """import importlib.util as u, os, sys
-p, public = os.path.realpath(sys.executable), True
-while p != "/": p, public = os.path.dirname(p), public and os.stat(p).st_mode & 1
+public = True
+for p in os.path.abspath(sys.executable), os.path.realpath(sys.executable):
+  while p.strip("/"): p, public = os.path.dirname(p), public and os.stat(p).st_mode & 1
 complete = all(map(u.find_spec, ("asyncio", "_ssl", "zlib")))
 print("%d.%d|%s" % (sys.version_info[0], sys.version_info[1], "a pre-release" if sys.version_info[3] != "final" else
   "without asyncio, ssl or zlib" if not complete else "" if public else "not accessible to other users"))"""
+#: The defect that `_PYTHON_CHECK` reports for an interpreter in a private directory.
+PRIVATE = "not accessible to other users"
 
 _SCRIPT = r"""exec </dev/null 2>/dev/null; cd /; PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin
 say() { (IFS='|'; printf '\nspark-ha|%s\n' "$*"); }

@@ -124,17 +124,22 @@ def _basics(host: str, survey: Survey) -> Iterator[Problem]:
 
 
 def _runtimes(host: str, need: Need, survey: Survey, interpreter: str) -> Iterator[Problem]:
-    """Check that Python and Java are installed or can be installed, and that ansible_python_interpreter is new enough."""
+    """Check that Python and Java are installed or can be installed, and that ansible_python_interpreter is usable."""
     wanted = need["runtimes"]
     if not runtimes.python_plan(survey, wanted, interpreter).expected:
         yield Problem((host,), "python_archive", "not set", *runtimes.python_problem(survey, wanted))
     if wanted["java"] and not need["java_home"] and not runtimes.java_plan(survey, wanted).expected:
         yield Problem((host,), "java_archive", "not set", *runtimes.java_problem(survey, wanted))
-    version = survey["pythons"].get(interpreter, [""])[0]
+    version, defect = survey["pythons"].get(interpreter, ["", ""])
     if version and interpreter != PYTHON_LINK and version_tuple(version) < runtimes.MIN_MODULE_PYTHON:
         problem = f"This interpreter is Python {version}, but the roles' modules require Python 3.11 or later."
         fix = "remove ansible_python_interpreter, so that the roles find or install a newer Python."
         yield Problem((host,), "ansible_python_interpreter", interpreter, problem, fix)
+    elif defect == surveys.PRIVATE and need["spark_version"]:
+        # This is only a warning, because a group or an ACL may grant the access.
+        problem = f"This interpreter is {defect}, so tasks that run as spark_user or as the masters' user may fail with Permission denied."
+        fix = "remove ansible_python_interpreter, or set it to a Python that all users can run."
+        yield Problem((host,), "ansible_python_interpreter", interpreter, problem, fix, warning=True)
 
 
 def _packages(host: str, need: Need, survey: Survey) -> Iterator[Problem]:
