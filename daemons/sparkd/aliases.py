@@ -44,7 +44,9 @@ MODULES = {
     "coordination.zookeeper_setup": "coordination.zookeeper.setup",
     "coordination.zookeeper_store": "coordination.zookeeper.store",
     "core.book": "core.state",
+    "core.claims": "core.reservations",
     "core.copies": "core.stale_restore",
+    "core.lending": "core.reserving",
     "core.pages": "core.explain",
     "core.trust": "core.backoff",
     "driver_properties": "config.driver_properties",
@@ -107,6 +109,7 @@ PACKAGES = {
     "worker": "worker.daemon",
 }
 
+_SCHEDULING_PASS = {"schedule": "core.queue_scheduling:schedule", "runnable": "core.queue_scheduling:runnable"}
 #: Current module path -> {former name: current name}. A name that moved to another module is written "module:name".
 NAMES: dict[str, dict[str, str]] = {
     "client.access": {"who_reads": "read_access_hint", "who_knows_masters": "master_address_hint"},
@@ -153,7 +156,7 @@ NAMES: dict[str, dict[str, str]] = {
     },
     "coordination.zookeeper.store": {"Ahead": "PrefetchCache", "TransactionStore": "coordination.zookeeper.engine:ZookeeperEngine"},
     "coordination.zookeeper.takeover": {"Silence": "LeaseTracker"},
-    "core.applications": {"settle_line": "set_spark_version"},
+    "core.applications": {"settle_line": "set_spark_version", **_SCHEDULING_PASS},
     "core.backoff": {
         "set_aside": "exclude_worker",
         "trust_again": "end_exclusion",
@@ -167,6 +170,7 @@ NAMES: dict[str, dict[str, str]] = {
         "ASIDE_ALONE_S": "EXCLUSION_SINGLE_APP_MAX_S",
     },
     "core.decommissioning": {"still_leaving": "repeat_notifications"},
+    "core.drivers": _SCHEDULING_PASS,
     "core.effects": {"TellAside": "NotifyExclusion"},
     "core.entities": {"Aside": "Exclusion", "STORY_LENGTH": "STATE_HISTORY_LENGTH"},
     "core.recovery": {"Foreseen": "PrefetchCache"},

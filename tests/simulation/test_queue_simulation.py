@@ -1,4 +1,4 @@
-"""Runs the core with random queues, jobs, worker losses and failovers, and checks the invariants of queues and deadlock prevention.
+"""Runs the core with random queues, jobs, worker losses and failovers, and checks the invariants of the scheduling policy.
 
 SPARKD_QUEUE_SEEDS=2000 sets the number of scenarios.
 """
@@ -10,7 +10,6 @@ import random
 import sys
 from collections import Counter
 from collections.abc import Iterator
-from functools import reduce
 from pathlib import Path
 
 import pytest
@@ -20,8 +19,9 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "unit" / "sparkd"))
 from core_world import World, an_app, asked
 
 from sparkd.core import events
-from sparkd.core.effects import EndProcess, NotifyApplication, Outcome
-from sparkd.core.entities import Application, Worker
+from sparkd.core.deadlock import executor_of
+from sparkd.core.effects import EndProcess, LaunchDriver, LaunchExecutor, NotifyApplication, Outcome
+from sparkd.core.entities import Application, Driver, Worker
 from sparkd.core.events import Event
 from sparkd.core.queues import Size
 from sparkd.core.values import Policy, ProcessRef, Queue
@@ -38,7 +38,8 @@ def random_policy(chance: random.Random) -> Policy:
         Queue(f"q{number}", percent, chance.choice((100, 100, max(percent, 60))), chance.choice(("fifo", "fair")), chance.random() < 0.75)
         for number, percent in enumerate(guarantees)
     )
-    return Policy(queues=queues, preemption_grace_s=chance.choice((0.0, 7.0)), spread_out_apps=chance.random() < 0.7)
+    grace_s, delay_s = chance.choice((0.0, 7.0)), chance.choice((0.0, 2.0))
+    return Policy(queues=queues, preemption_grace_s=grace_s, reservation_delay_s=delay_s, spread_out_apps=chance.random() < 0.7)
 
 
 class Scenario(World):
@@ -46,7 +47,7 @@ class Scenario(World):
 
     def __init__(self, seed: int, queues: bool = True) -> None:
         self.chance = random.Random(seed)  # noqa: S311 a reproducible scenario
-        super().__init__(random_policy(self.chance) if queues else Policy())
+        super().__init__(random_policy(self.chance) if queues else Policy(reservation_delay_s=2.0))
         self.names = ["", *(queue.name for queue in self.policy.queues)]
         self.notified: dict[ProcessRef, float] = {}
         self.happened: Counter[str] = Counter()
@@ -65,7 +66,8 @@ class Scenario(World):
             assert status.used.plus(status.preempted) == self.held_by(name)
             # A queue can be above its maximum after the cluster has shrunk, but must not grow then.
             has, had = status.used.plus(status.preempted), before[name].used.plus(before[name].preempted)
-            assert status.queue.maximum == 100 or status.maximum.covers(has) or had.covers(has), status
+            grown = any(isinstance(one, LaunchDriver | LaunchExecutor) for one in outcome.effects) and not had.covers(has)
+            assert status.queue.maximum == 100 or status.maximum.covers(has) or not grown or isinstance(event, events.WorkerRegistered)
         for effect in outcome.effects:
             if isinstance(effect, NotifyApplication) and effect.state == "DECOMMISSIONED":
                 queue = after[self.cluster.queue_of(self.cluster.applications[effect.app_id])]
@@ -78,12 +80,47 @@ class Scenario(World):
                 self.happened["preempted"] += 1
         for worker in self.cluster.workers.values():
             assert worker.cores_used <= worker.info.cores and worker.memory_used <= worker.info.memory_mb
+        if self.cluster.next_deadline() != self.time:  # Otherwise the scheduling pass continues in the next event.
+            self.check_idle_capacity(after)
         return outcome
+
+    def unreserved(self, worker: Worker) -> Size:
+        reserved = [one.size for one in self.cluster.reservations() if one.worker_id == worker.id]
+        return Size(worker.cores_free - sum(one.cores for one in reserved), worker.memory_free - sum(one.memory_mb for one in reserved))
+
+    def promised(self, name: str) -> Size:
+        """Return the size of the reservations that count toward a queue."""
+        own = [one for one in self.cluster.reservations() if one.queue == name]
+        sizes = [one.size for one in own if one.purpose == "first executor" or "preempted" in one.waits_for]
+        return Size(sum(one.cores for one in sizes), sum(one.memory_mb for one in sizes))
+
+    def check_idle_capacity(self, statuses: dict[str, QueueStatus]) -> None:
+        """Check that each reservation has a purpose, and that no eligible request fits in the capacity that is not reserved."""
+        cluster = self.cluster
+        for one in cluster.reservations():
+            self.happened[f"reserved: {one.purpose}"] += 1
+            if one.purpose == "driver":
+                assert cluster.drivers[one.owner].state.queued and one.size == cluster.drivers[one.owner].shape
+            elif one.purpose == "executor":
+                assert cluster.applications[one.owner] in cluster.waiting_applications()
+                assert cluster.applications[one.owner].description.profile.cores in (None, one.size.cores)
+            elif one.purpose == "first executor":
+                assert one.owner in cluster.drivers or cluster.applications[one.owner] in cluster.waiting_applications()
+        for entity, size in self.waiting():
+            status = statuses.get(cluster.queue_of(entity))
+            taken = status and status.used.plus(status.preempted).plus(self.promised(status.queue.name))
+            if status and status.queue.maximum < 100 and not status.maximum.covers(taken.plus(size)):
+                continue
+            fitting = [worker.id for worker in cluster.workers.values() if worker.usable and self.unreserved(worker).covers(size)]
+            assert not fitting, f"{entity.id} waits although it fits on {fitting}"
 
     def held_by(self, name: str, worker: Worker | None = None) -> Size:
         """Return what a queue's drivers and executors use, or only what its executors use on `worker`."""
         cluster = self.cluster
-        sizes = [one.shape for one in cluster.drivers.values() if one.worker_id and cluster.queue_of(one) == name and worker is None]
+        counted = {one.id for one in cluster.workers.values() if one.state != "DEAD"}
+        sizes = [
+            one.shape for one in cluster.drivers.values() if one.worker_id in counted and cluster.queue_of(one) == name and worker is None
+        ]
         for app in cluster.applications.values():
             if cluster.queue_of(app) == name:
                 sizes += [(one.cores, one.memory_mb) for one in app.executors.values() if worker is None or one.worker_id == worker.id]
@@ -93,13 +130,28 @@ class Scenario(World):
         chance, apps = self.chance, list(self.cluster.applications)
         worker = chance.choice(list(self.workers.values()))
         preempting = any(status.preempted.cores for status in self.cluster.queues())
-        weights = {"app": 5, "driver": 2, "finish": 1, "exit": 2, "target": 1, "time": 5, "failover": 4 if preempting else 0.5, "lose": 1}
+        weights = {
+            "app": 5,
+            "driver": 2,
+            "job": 2,
+            "finish": 1,
+            "exit": 2,
+            "target": 1,
+            "time": 5,
+            "failover": 4 if preempting else 0.5,
+            "lose": 1,
+        }
         match chance.choices(list(weights), list(weights.values()))[0]:
             case "app":
                 size = chance.choice((None, 1, 1, 2, 3)), chance.choice((512, 1024, 2048))
                 self.register_app(an_app("app", *size, max_cores=chance.choice((None, None, 3, 6)), queue=chance.choice(self.names)))
             case "driver":
                 self.submit(asked(chance.choice((1, 2)), queue=chance.choice(self.names)))
+            case "job":
+                starting = [one for one in self.cluster.drivers.values() if one.description.kind == "jvm" and one.state == "RUNNING"]
+                for driver in (one for one in starting if not self.cluster.applications_of(one.id)):
+                    self.register_app(an_app("job", chance.choice((None, 1, 1, 2)), 1024, max_cores=2, driver_id=driver.id))
+                self.submit(asked(kind="jvm", queue=chance.choice(self.names)))
             case "finish" if apps:
                 self.handle(events.UnregisterApplication(chance.choice(apps)))
             case "exit" if worker.running:
@@ -139,33 +191,36 @@ class Scenario(World):
                 return
         raise AssertionError("preemption does not stop")
 
-    def waiting(self) -> Iterator[tuple[str, Size]]:
-        """Yield the queue and the size of each waiting driver, and of the next executor of each waiting application."""
-        for driver in self.cluster.waiting_drivers():
-            yield self.cluster.queue_of(driver), Size(*driver.shape)
-        for app in self.cluster.waiting_applications():
-            yield self.cluster.queue_of(app), Size(app.description.profile.cores or 1, app.description.profile.memory_mb)
+    def waiting(self) -> Iterator[tuple[Driver | Application, Size]]:
+        """Yield the waiting requests for which only capacity and their queue's maximum matter, with the size of the next process.
+
+        A Spark driver is included, together with its executor, only if no other Spark driver runs in its queue.
+        """
+        cluster = self.cluster
+        running = [one for one in cluster.drivers.values() if one.worker_id]
+        for driver in cluster.waiting_drivers():
+            name, spark = cluster.queue_of(driver), driver.description.kind == "jvm"
+            preemptible = any(queue.preemptible and queue.name == name for queue in self.policy.queues)
+            if not any(cluster.queue_of(one) == name and (preemptible or (spark and one.description.kind == "jvm")) for one in running):
+                yield driver, Size(*driver.shape).plus(executor.size if (executor := executor_of(driver)) else Size())
+        for app in cluster.waiting_applications():
+            if not app.holds:
+                yield app, Size(app.description.profile.cores or 1, app.description.profile.memory_mb)
 
     def check_at_rest(self) -> None:
         statuses = self.statuses()
         assert not any(status.preempted.cores for status in statuses.values())
-        owed = {name: one.guaranteed.minus(one.used) for name, one in statuses.items()}
-        withholding = {name for name, size in self.waiting() if owed[name].covers(size)}
-        idle = reduce(Size.plus, (Size(one.cores_free, one.memory_free) for one in self.cluster.workers.values()))
-        for name, size in self.waiting():
-            status = statuses[name]
-            spare = reduce(Size.minus, (owed[other] for other in withholding - {name}), idle)
+        for entity, size in self.waiting():
+            name = self.cluster.queue_of(entity)
+            entitled = statuses[name].guaranteed.covers(statuses[name].used.plus(self.promised(name)).plus(size))
+            self.happened["waits within its guarantee"] += entitled
             for worker in self.cluster.workers.values():
-                free = Size(worker.cores_free, worker.memory_free)
-                if free.covers(size) and status.maximum.covers(status.used.plus(size)):
-                    assert not spare.covers(size), f"idle capacity is not lent to {name}"
+                free = self.unreserved(worker)
                 for other, lender in statuses.items():
                     if lender.queue.preemptible:
                         excess = Size(*(max(0, amount) for amount in lender.used.minus(lender.guaranteed)))
                         free = free.plus(Size(*map(min, excess, self.held_by(other, worker))))
-                entitled = status.guaranteed.covers(status.used.plus(size))
                 assert not (entitled and free.covers(size)), f"{name} does not reach its guarantee"
-                self.happened["waits within its guarantee"] += entitled
 
 
 @pytest.mark.parametrize("part", range(PARTS))
@@ -181,7 +236,8 @@ def test_maximums_hold_and_guarantees_are_reached(part: int) -> None:
         except AssertionError as error:
             raise AssertionError(f"seed {seed}") from error
         happened += scenario.happened
-    assert happened.keys() == {"preempted", "failover during preemption", "waits within its guarantee"}
+    reserved = {f"reserved: {purpose}" for purpose in ("driver", "first executor", "executor", "freed capacity")}
+    assert (+happened).keys() == {"preempted", "failover during preemption", "waits within its guarantee", *reserved}
 
 
 @pytest.mark.parametrize("queues", [False, True], ids=["without queues", "with queues"])

@@ -1,4 +1,4 @@
-"""The keys for queues, preemption and deadlock prevention, and the parser of spark.sparkd.queue.NAME.*."""
+"""The keys for queues, reservations, preemption and deadlock prevention, and the parser of spark.sparkd.queue.NAME.*."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 PREFIX = "spark.sparkd.queue."
 GRACE_PERIOD = "spark.sparkd.preemption.gracePeriod"
+RESERVATION_DELAY = "spark.sparkd.reservation.delay"
 DEADLOCK_PREVENTION = "spark.sparkd.deadlockPrevention.enabled"
 NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,63}")
 NAME_RULE = "a queue name has up to 64 letters, digits, '-' and '_', and starts with a letter or a digit"
@@ -30,9 +31,10 @@ QUEUE_KEYS = (
         shown="none",
     ),
     Key(GRACE_PERIOD, "how long a preempted executor may finish its running tasks before it is killed", "30s", v.Seconds(), M),
+    Key(RESERVATION_DELAY, "how long a request waits before it reserves a worker and may preempt executors there", "15s", v.Seconds(), M),
     Key(
         DEADLOCK_PREVENTION,
-        "whether a Spark driver starts only if capacity for one of its executors remains. One driver can always start",
+        "whether a Spark driver starts only together with a reservation for its first executor. One driver can always start",
         "true",
         v.boolean,
         M,
@@ -88,5 +90,9 @@ def with_queues(policy: Policy, found: ParsedConfig) -> Policy:
         if error == NO_SUCH_KEY:
             del found.settings[key]  # `sparkd config` must not list an unknown key as honoured.
     return replace(
-        policy, queues=queues, preemption_grace_s=found.value(GRACE_PERIOD), deadlock_prevention=found.value(DEADLOCK_PREVENTION)
+        policy,
+        queues=queues,
+        preemption_grace_s=found.value(GRACE_PERIOD),
+        reservation_delay_s=found.value(RESERVATION_DELAY),
+        deadlock_prevention=found.value(DEADLOCK_PREVENTION),
     )

@@ -6,7 +6,6 @@ removeApplication, RequestExecutors, KillExecutors, decommissionWorker, startExe
 
 from __future__ import annotations
 
-import heapq
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 
@@ -25,12 +24,13 @@ from .events import (
     UnregisterApplication,
 )
 from .queues import Size
-from .resources import named, needs_of, unfit
+from .reservations import Rank
+from .resources import named, needs_of, request_of, unfit
 from .scheduler import Demand, Shape, limit, order_workers, plan_executors, split_executors
 from .state import ClusterState
 from .states import ApplicationState, ExecutorState, WorkerState
 from .transitions import ApplicationEvent, ExecutorEvent
-from .values import ApplicationDescription, Now, ProcessRef, ProcessReport, ResourceProfile
+from .values import OR, ApplicationDescription, Now, ProcessRef, ProcessReport, ResourceProfile
 
 #: Maps each executor state that a worker may report to the event that it causes. None means that the report only confirms that the executor
 #: exists.
@@ -200,6 +200,7 @@ def _finish(cluster: ClusterState, application: Application, event: ApplicationE
         backoff.on_application_finished(cluster, application)
     for profile_id in application.profiles:
         cluster.remove_demand(application.id, profile_id)
+    cluster.expect_exits(application.id, application.executors.values(), now)
     for executor in list(application.executors.values()):
         kill_executor(cluster, application, executor, now, f"application {application.id} has finished")
     cluster.complete_application(application, now)
@@ -248,13 +249,12 @@ def kill_executors(cluster: ClusterState, event: KillExecutors, now: Now) -> Non
     if application is None:
         cluster.effect(Answer(event.token, False, f"application {event.app_id} is unknown or has finished", event.app_id))
         return
-    for executor_id in event.executor_ids:
-        executor = application.executors.get(executor_id)
-        if executor is not None:
-            kill_executor(cluster, application, executor, now, "released by its application")
+    released = [application.executors[number] for number in dict.fromkeys(event.executor_ids) if number in application.executors]
+    until_s = cluster.expect_exits(application.id, released, now)
+    for executor in released:
+        kill_executor(cluster, application, executor, now, "released by its application")
     cluster.effect(Answer(event.token, True, "", application.id))
     sync_demands(cluster, application)
-    until_s = cluster.ending_until
     for profile_id in application.profiles if until_s > now.boot_s else ():
         if (application.id, profile_id) in cluster.demands:
             cluster.park(application, profile_id, demand(cluster, application, profile_id).shape, until_s)
@@ -265,7 +265,6 @@ def kill_executor(cluster: ClusterState, application: Application, executor: Exe
     _end(cluster, application, executor, ExecutorEvent.KILLED, now, None, why)
     worker = cluster.workers.get(executor.worker_id)
     if worker is not None and worker.connected:
-        cluster.expect_end(executor.ref, now)
         cluster.effect(EndProcess(executor.worker_id, executor.ref, why))
 
 
@@ -468,62 +467,54 @@ def demand(cluster: ClusterState, application: Application, profile_id: int) -> 
 
 
 def sync_demands(cluster: ClusterState, application: Application) -> None:
-    """Update the scheduling queue with the executors that an application still needs, and update its queue's usage.
+    """Update the scheduling queue, the reservations and the queue's usage after an application's executors or limits have changed.
 
     An application whose driver is unresponsive is not queued.
     """
     cluster.ledger.sync_application(application)
-    active = application.id in cluster.applications and not application.silent
+    if application.id not in cluster.applications:
+        return
+    driver = cluster.drivers.get(application.description.driver_id)
+    lacking = not application.next_executor
     for profile_id in application.profiles:
         wanted = demand(cluster, application, profile_id)
-        if active and wanted.open:
+        lacking |= wanted.open
+        if wanted.open and not application.silent:
             cluster.queue_demand(application, profile_id, wanted.shape)
+            if cluster.reservations:
+                _sync_reservations(cluster, application, profile_id, wanted)
         else:
             cluster.remove_demand(application.id, profile_id)
+    if driver is not None and not driver.state.queued:
+        driver.executors = len(application.executors)
+        cluster.set_lacking(driver, lacking)
 
 
-def schedule(cluster: ClusterState, now: Now, allowance: int) -> int:
-    """Launch executors, in order of application registration and then resource profile id.
-
-    A request that fits on no worker does not block later requests.
-
-    Return the unused part of `allowance`, the work budget of this scheduling pass.
-    """
-    queue = cluster.demands
-    if not queue.ready:
-        return allowance
-    cluster.offer_held()
-    heads = queue.heads()
-    while heads and allowance > 0:
-        _, shape = heapq.heappop(heads)
-        head = queue.head(shape)
-        if head is None:
-            continue
-        app_id, profile_id = head[1]
-        cost, part = serve(cluster, cluster.applications[app_id], profile_id, shape, now)
-        allowance -= cost
-        if part:
-            heapq.heappush(heads, (head[0], shape))
-            continue
-        if head[1] in queue and queue.head(shape) == head:
-            # No worker can meet these resource requirements (`shape`), so skip all later requests with the same requirements.
-            queue.block(shape)
-            continue
-        following = queue.head(shape)
-        if following is not None:
-            heapq.heappush(heads, (following[0], shape))
-    return allowance
+def _sync_reservations(cluster: ClusterState, application: Application, profile_id: int, wanted: Demand) -> None:
+    """Take over the driver's reservation for the first executor, and release the newest reservations that exceed the demand."""
+    request, driver_id = request_of(wanted.shape, cluster.ledger.queue_of(application)), application.description.driver_id
+    for one in (
+        cluster.reservations.of(driver_id, "first executor") if OR not in wanted.line and driver_id not in cluster.driver_queue else ()
+    ):
+        cluster.release(one)
+        # The program may have chosen a larger executor than its submission.
+        rank = one.rank if one.request.size.covers(request.size) and one.request.needs == request.needs else Rank.BORROWING
+        cluster.reserve(replace(one, owner=application.id, request=request, rank=rank, profile_id=profile_id))
+    for one in cluster.reservations.of(application.id):
+        if one.profile_id == profile_id:
+            if not wanted.open:
+                cluster.release(one)
+            wanted = wanted.without(one.request.cores)
 
 
 def serve(
     cluster: ClusterState, application: Application, profile_id: int, shape: Shape, now: Now, budget: Callable[[Size], Size] | None = None
-) -> tuple[int, bool]:
+) -> int:
     """Launch executors for one resource profile until it has enough, the workers are full, or MAX_LAUNCHES is reached.
 
     budget: returns the part of the free capacity that the application may take. Without queues, it may take everything.
 
-    Return (cost, more). cost: the amount to subtract from the scheduling pass's work budget, which is one unit per launch plus one unit per
-    100 workers examined. more: whether launching stopped only because of MAX_LAUNCHES, or may have stopped because of `budget`.
+    Return the cost in units of the scheduling pass's work budget: one per launch, and one per 100 workers examined.
     """
     fitting = [cluster.workers[cluster.capacity.id_at(slot)] for slot in cluster.capacity.fitting(shape)]
     backed_off = {
@@ -533,36 +524,36 @@ def serve(
     if not usable:
         if backed_off:
             cluster.park(application, profile_id, shape, min(backed_off.values()))
-        return 1, False
+        return 1
     wanted = demand(cluster, application, profile_id)
     # A worker that was excluded after failed starts (`worker.aside`) gets only one executor, to test whether it has recovered.
-    free = [shape[:2] if worker.aside and wanted.cores_per_executor else (worker.cores_free, worker.memory_free) for worker in usable]
-    if cluster.claims:
-        free = [
-            cluster.capacity.free(one.id) if one.id in cluster.claims and not one.aside else had
-            for one, had in zip(usable, free, strict=True)
-        ]
-    launched = 0
+    free = [shape[:2] if worker.aside and wanted.cores_per_executor else cluster.capacity.free(worker.id) for worker in usable]
     amounts = [cluster.capacity.amounts(worker.id) for worker in usable] if wanted.needs else ()
     some = wanted if wanted.cores_per_executor is None else replace(wanted, executors_left=min(wanted.executors_left, MAX_LAUNCHES))
     if budget is not None:
         most = budget(Size(*map(sum, zip(*free, strict=True))))
-        executors = min(some.executors_left, most.memory_mb // wanted.memory_mb)
-        some = Demand(min(some.cores_left, most.cores), executors, some.cores_per_executor, some.memory_mb, some.line, some.needs)
-    for worker, cores in zip(usable, plan_executors(some, free, cluster.policy.spread_out_apps, amounts), strict=True):
-        for share in split_executors(wanted, cores):
-            _launch(cluster, application, worker, profile_id, share, wanted.memory_mb, now)
-            launched += 1
-        if cores:
-            cluster.sync_capacity(worker)
-    if launched:
-        cluster.move_application(application, ApplicationEvent.GRANTED, now)
-        cluster.touch("application", application.id)
+        count = min(some.executors_left, most.memory_mb // wanted.memory_mb)
+        some = Demand(min(some.cores_left, most.cores), count, some.cores_per_executor, some.memory_mb, some.line, some.needs)
+    planned = zip(usable, plan_executors(some, free, cluster.policy.spread_out_apps, amounts), strict=True)
+    executors = [(worker, share) for worker, cores in planned for share in split_executors(wanted, cores)]
+    # A reservation that is not secured was only meant for the next executor.
+    cluster.release(
+        *(one for one in cluster.reservations.of(application.id) if one.profile_id == profile_id and one.rank is not Rank.SECURED)
+    )
+    return launch(cluster, application, profile_id, executors, now) + len(fitting) // 100
+
+
+def launch(cluster: ClusterState, application: Application, profile_id: int, executors: list[tuple[Worker, int]], now: Now) -> int:
+    """Launch executors, each given by its worker and its cores. Return the cost in units of the scheduling pass's work budget."""
+    for worker, cores in executors:
+        _launch(cluster, application, worker, profile_id, cores, application.profiles[profile_id].memory_mb, now)
+    for worker in dict.fromkeys(worker for worker, _ in executors):
+        cluster.sync_capacity(worker)
+    cluster.move_application(application, ApplicationEvent.GRANTED, now)
+    application.granted_s = now.boot_s
+    cluster.touch("application", application.id)
     sync_demands(cluster, application)
-    more = budget is not None or (some is not wanted and launched == MAX_LAUNCHES < wanted.executors_left)
-    if backed_off and not more and (application.id, profile_id) in cluster.demands:
-        cluster.park(application, profile_id, shape, min(backed_off.values()))
-    return 1 + launched + len(fitting) // 100, more
+    return 1 + len(executors)
 
 
 def _launch(cluster: ClusterState, application: Application, worker: Worker, profile_id: int, cores: int, memory_mb: int, now: Now) -> None:
@@ -598,8 +589,3 @@ def _launch_effect(application: Application, executor: Executor) -> LaunchExecut
         application.description,
         executor.resources,
     )
-
-
-def runnable(cluster: ClusterState) -> bool:
-    """Return whether any application may get executors in the next scheduling pass."""
-    return cluster.demands.ready

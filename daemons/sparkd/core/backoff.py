@@ -191,6 +191,12 @@ def avoids_until(application: Application, profile_id: int, worker_id: str, now:
     return hold.until_s if hold is not None and hold.until_s > now.boot_s else None
 
 
+def has_failed_on(application: Application, profile_id: int, worker_id: str, now: Now) -> bool:
+    """Return whether an application's executors have recently failed at startup on a worker."""
+    hold = application.holds.get((worker_id, profile_id))
+    return hold is not None and now.boot_s < hold.until_s + FORGET_S
+
+
 def _is_large_enough(worker: Worker, profile: ResourceProfile) -> bool:
     fits = (worker.info.cores >= (profile.cores or 1), worker.info.memory_mb >= profile.memory_mb)
     return all(fits) and covers(counted(worker.info.resources), needs_of(profile.resource_amounts))

@@ -14,6 +14,7 @@ from . import (
     preemption,
     queue_scheduling,
     recovery,
+    reserving,
     stale_restore,
     waiting,
     workers,
@@ -115,14 +116,13 @@ class Cluster:
         workers.check_silent(self._state, now)
         while (due := self._state.deadlines.take(now.boot_s)) is not None:
             self._wake(*due, now)
-        self._state.wake_held(now)
         if self._confirm_by is not None and self._confirm_by <= now.boot_s:
             self._confirm_by = None
             applications.unconfirmed(self._state, now)
             workers.check_orphans(self._state, now)
 
     def _wake(self, kind: str, entity_id: str, number: int, now: Now) -> None:
-        """Handle an expired timer of a worker, application, executor or driver. The timer "preemption" only causes a scheduling pass."""
+        """Handle an expired timer of a worker, application, executor or driver. The timer "review" only causes a scheduling pass."""
         if kind == "worker":
             backoff.on_exclusion_deadline(self._state, entity_id)
         elif kind == "application":
@@ -133,35 +133,29 @@ class Cluster:
             decommissioning.repeat_notifications(self._state, entity_id, now)
         elif kind == "preempted":
             preemption.end_grace_period(self._state, entity_id, number, now)
-        elif kind == "lending":
-            self._state.ledger.relaxed = True
+        elif kind == "exits":
+            self._state.end_exits(entity_id)
         elif kind == "driver":
             drivers.wake(self._state, entity_id)
 
     def _schedule(self, now: Now) -> None:
-        """Schedule drivers first, then applications (Master.schedule). With queues, this order applies within each queue."""
+        """Launch what fits. When nothing more can start, reserve capacity for the requests that have waited."""
         self._state.wake_limited()
-        if self._state.policy.queues:
+        if queue_scheduling.runnable(self._state):
             queue_scheduling.schedule(self._state, now, PASS_ALLOWANCE)
-            if not self._work_left():
-                preemption.check(self._state, now)
-                self._state.wake_limited()
-            return
-        # Schedule no drivers while a `killall` or `clear` request is in progress. Otherwise a queued driver that is about to be killed
-        # could start in the capacity that `killall` has just freed.
-        left = PASS_ALLOWANCE if self._state.bulk.pending else drivers.schedule(self._state, now, PASS_ALLOWANCE)
-        if left > 0:
-            applications.schedule(self._state, now, left)
+            self._state.wake_limited()
+        if not self._work_left():
+            reserving.review(self._state, now)
 
     def _work_left(self) -> bool:
-        return self._state.bulk.pending or drivers.runnable(self._state) or applications.runnable(self._state)
+        return self._state.bulk.pending or queue_scheduling.runnable(self._state)
 
     def next_deadline(self) -> float | None:
         """Return when the next Tick is due (Now.boot_s), or None if none is needed. A time in the past means immediately."""
         if self._work_left():
             return self._last_s
         state = self._state
-        times = (state.next_watch(), state.deadlines.next(), state.next_held(), self._confirm_by)
+        times = (state.next_watch(), state.deadlines.next(), self._confirm_by)
         return min((due for due in times if due is not None), default=None)
 
     # --- views
@@ -269,6 +263,10 @@ class Cluster:
     def queues(self) -> tuple[waiting.QueueStatus, ...]:
         """Return the limits and usage of each queue in order of names, or nothing if no queues are configured."""
         return waiting.queue_statuses(self._state)
+
+    def reservations(self) -> tuple[waiting.ReservationStatus, ...]:
+        """Return all reservations."""
+        return tuple(waiting.reservation_status(self._state, one) for one in self._state.reservations)
 
     def queue_of(self, entity: Driver | Application) -> str:
         """Return the queue of a driver or an application. It is `default` if the entity chose no queue or its queue was removed."""

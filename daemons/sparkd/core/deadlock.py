@@ -1,4 +1,4 @@
-"""Prevents and detects the deadlock in which cluster-mode drivers hold the capacity that their executors need."""
+"""Reads the size of a driver's executors, and detects the deadlock in which drivers hold the capacity that their executors need."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from collections.abc import Iterable, Mapping
 from .entities import Driver, Worker
 from .queues import Size
 from .resources import Request, counted, covers, needs_of
-from .scheduler import CapacityIndex
 from .states import DriverState
+from .values import DEFAULT_QUEUE
 
 #: Spark's defaults for spark.executor.cores and spark.executor.memory. Without the first, an executor needs at least one core.
 EXECUTOR_CORES, EXECUTOR_MEMORY_MB = 1, 1024
@@ -18,8 +18,8 @@ _MEMORY = re.compile(r"([0-9]{1,18})(b|[kmgtp]b?)?")
 _RESOURCE = re.compile(r"spark\.executor\.resource\.([^.]+)\.amount")
 
 
-def executor_of(driver: Driver) -> Request | None:
-    """Return the executor for which capacity must remain when this driver starts, or None if the driver is exempt.
+def executor_of(driver: Driver, queue: str = DEFAULT_QUEUE) -> Request | None:
+    """Return the executor that is reserved when this driver starts, or None if the driver is exempt.
 
     Invalid sizes count as Spark's defaults. The driver then starts, and Spark reports the error.
     """
@@ -32,7 +32,7 @@ def executor_of(driver: Driver) -> Request | None:
     memory = properties.get("spark.executor.memory") or description.environment.get("SPARK_EXECUTOR_MEMORY", "")
     amounts = {match[1]: _count(text) for key, text in properties.items() if (match := _RESOURCE.fullmatch(key))}
     cores = _count(properties.get("spark.executor.cores", "")) or EXECUTOR_CORES
-    return Request(cores, _memory_mb(memory) or EXECUTOR_MEMORY_MB, description.spark_line, needs_of(amounts))
+    return Request(cores, _memory_mb(memory) or EXECUTOR_MEMORY_MB, description.spark_line, needs_of(amounts), queue)
 
 
 def _count(text: str) -> int:
@@ -43,24 +43,6 @@ def _memory_mb(text: str) -> int:
     """Parse spark.executor.memory, in which a number without a unit is MiB. Return 0 for an invalid value."""
     match = _MEMORY.fullmatch(text.strip().lower())
     return int(match[1]) << 10 * "bkmgtp".index((match[2] or "m")[0]) >> 20 if match else 0
-
-
-def slot_leaving_capacity(capacity: CapacityIndex, driver: Request, executor: Request, preferred: int) -> int:
-    """Return the index of a worker for the driver such that the executor still fits on some worker, or -1.
-
-    preferred: the index of a worker that fits the driver. It is returned if it meets the condition.
-    """
-    first = capacity.first(executor)
-    if first < 0:
-        return -1
-    if first != preferred or capacity.first(executor, first + 1) >= 0:
-        return preferred
-    worker_id = capacity.id_at(preferred)
-    both = needs_of(Counter(dict(driver.needs)) + Counter(dict(executor.needs)))
-    if Size(*capacity.free(worker_id)).covers(driver.size.plus(executor.size)) and covers(capacity.amounts(worker_id), both):
-        return preferred
-    other = capacity.next_round_robin(driver, preferred + 1)
-    return -1 if other == preferred else other
 
 
 def deadlocked(

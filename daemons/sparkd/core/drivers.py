@@ -1,4 +1,4 @@
-"""Event handlers for drivers: submission, scheduling, worker reports, kills and worker loss.
+"""Event handlers for drivers: submission, launch, worker reports, kills and worker loss.
 
 Source: org.apache.spark.deploy.master.Master (RequestSubmitDriver, RequestKillDriver, RequestKillAllDrivers, DriverStateChanged,
 relaunchDriver, launchDriver). Unlike in Spark, a relaunched driver keeps its id and gets a new attempt number (SPARK-19900).
@@ -6,17 +6,16 @@ relaunchDriver, launchDriver). Unlike in Spark, a relaunched driver keeps its id
 
 from __future__ import annotations
 
-import heapq
 from collections import deque
 from dataclasses import replace
 
-from . import backoff, crash_loop, deadlock, ids, limits, queues, stale_restore
+from . import backoff, crash_loop, ids, limits, queues, stale_restore
 from .bulk import take
 from .effects import Answer, EndProcess, LaunchDriver
 from .entities import Driver, Worker, shortened
 from .events import ClearCompleted, KillAllDrivers, KillDriver, SubmitDriver
-from .resources import Request, Shape, unfit
-from .scheduler import limit
+from .reservations import FIRST_EXECUTOR_S
+from .resources import unfit
 from .state import ClusterState
 from .states import DriverState
 from .transitions import DriverEvent
@@ -390,57 +389,12 @@ def reconcile(cluster: ClusterState, worker: Worker, reported: set[ProcessRef], 
             cluster.effect(LaunchDriver(worker.id, driver.ref, driver.description, driver.resources))
 
 
-def schedule(cluster: ClusterState, now: Now, allowance: int) -> int:
-    """Assign queued drivers to workers in FIFO order. A driver that fits on no worker does not block later drivers.
-
-    Return the unused part of `allowance`, the work budget of this scheduling pass.
-    """
-    queue = cluster.driver_queue
-    slots_left = limit(cluster.policy.max_drivers) - cluster.placed_drivers
-    if slots_left <= 0 or not queue.ready:
-        return allowance
-    heads = queue.heads()
-    while heads and slots_left > 0 and allowance > 0:
-        _, shape = heapq.heappop(heads)
-        head = queue.head(shape)
-        if head is None or not place(cluster, head[1], shape, now):
-            continue
-        slots_left -= 1
-        allowance -= cluster.usage.work("driver", head[1])
-        head = queue.head(shape)
-        if head is not None:
-            heapq.heappush(heads, (head[0], shape))
-    return allowance
-
-
-def place(cluster: ClusterState, driver_id: str, shape: Shape, now: Now, claimed: bool = False) -> bool:
-    """Launch a queued driver. If it cannot start, block all drivers with the same requirements and return False.
-
-    claimed: preemption has verified that it can free the capacity for the driver's executor.
-    """
-    slot = choose_slot(cluster, shape, claimed)
-    if slot < 0:
-        if cluster.capacity.first(shape) < 0:
-            cluster.driver_queue.block(shape)
-        else:
-            cluster.driver_queue.defer(shape)
-        return False
-    if cluster.policy.spread_out_drivers:
-        cluster.position = (slot + 1) % len(cluster.capacity)
-    _launch(cluster, cluster.drivers[driver_id], cluster.workers[cluster.capacity.id_at(slot)], now)
-    return True
-
-
-def choose_slot(cluster: ClusterState, shape: Shape, claimed: bool = False) -> int:
-    """Return the index of the worker for a driver, or -1. A Spark driver must leave capacity for an executor, unless it is the first."""
-    slot = cluster.capacity.next_round_robin(shape, cluster.position if cluster.policy.spread_out_drivers else 0)
-    if slot < 0 or not isinstance(shape, Request) or shape.executor is None:
-        return slot
-    safe = deadlock.slot_leaving_capacity(cluster.capacity, shape, shape.executor, slot)
-    return slot if safe < 0 and (claimed or not cluster.ledger.spark_drivers.total()) else safe
-
-
-def _launch(cluster: ClusterState, driver: Driver, worker: Worker, now: Now) -> None:
+def launch(cluster: ClusterState, driver: Driver, worker: Worker, now: Now) -> int:
+    """Launch a queued driver on a worker, and return the cost in units of the scheduling pass's work budget."""
+    cluster.release(*cluster.reservations.of(driver.id, "driver"))
+    for one in cluster.reservations.of(driver.id, "first executor"):
+        one.until_s = max(one.until_s, now.boot_s + FIRST_EXECUTOR_S)
+        driver.lacks_executors = "spark.executor.cores" not in driver.description.properties
     cluster.driver_queue.remove(driver.id)
     cluster.assign(driver, worker)
     cluster.move_driver(driver, DriverEvent.ASSIGNED, now, f"attempt {driver.attempt} assigned to {worker.id}")
@@ -452,14 +406,10 @@ def _launch(cluster: ClusterState, driver: Driver, worker: Worker, now: Now) -> 
     cluster.sync_capacity(worker)
     cluster.counters["launched_drivers"] += 1
     cluster.effect(LaunchDriver(worker.id, driver.ref, driver.description, driver.resources))
+    return cluster.usage.work("driver", driver.id)
 
 
 def wake(cluster: ClusterState, driver_id: str) -> None:
     """Make a queued driver schedulable again. This is called when the retry delay after a failed start has expired."""
     if driver_id in cluster.driver_queue:
         cluster.enqueue(cluster.drivers[driver_id])
-
-
-def runnable(cluster: ClusterState) -> bool:
-    """Return whether any queued driver may be launched in the next scheduling pass."""
-    return cluster.driver_queue.ready and cluster.placed_drivers < limit(cluster.policy.max_drivers)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from . import resources as custom
-from .resources import Addresses, Amounts, Shape
+from .resources import Addresses, Amounts, Request, Shape
 from .states import ApplicationState, DriverState, ExecutorState, WorkerState
 from .transitions import Step
 from .values import ApplicationDescription, DriverDescription, ProcessRef, ResourceProfile, WorkerInfo
@@ -135,6 +135,15 @@ class Worker:
         """Whether new work can be scheduled on the worker."""
         return self.connected and self.state is WorkerState.ALIVE and not self.info.ailment and (self.aside is None or self.accepts_trial)
 
+    def could_run(self, request: Request) -> bool:
+        """Return whether the worker is usable, and would fit the request if it ran nothing else."""
+        info = self.info
+        if info.cores < request.cores or info.memory_mb < request.memory_mb or not self.usable:
+            return False
+        return (not request.line or request.line in self.lines) and all(
+            len(info.resources.get(name, ())) >= amount for name, amount in request.needs
+        )
+
     @property
     def accepts_trial(self) -> bool:
         """Whether the worker is excluded from scheduling, but may now get one trial process that tests whether it has recovered."""
@@ -205,6 +214,9 @@ class Driver:
     confirmed: bool = field(default=False, metadata=MEMORY)
     unstarted: int = field(default=0, metadata=MEMORY)  # consecutive attempts that workers could not start
     last_exit_code: int | None = field(default=None, metadata=MEMORY)  # why an active, supervised driver was last restarted
+    executors: int | None = field(default=None, metadata=MEMORY)  # the number that its application has, or None without an application
+    # Whether its application wants more executors or has never had one. A starting driver counts if its executors have no fixed size.
+    lacks_executors: bool = field(default=False, metadata=MEMORY)
 
     @property
     def ref(self) -> ProcessRef:
@@ -313,6 +325,7 @@ class Application:
     cores_preempted: int = field(default=0, metadata=MEMORY)  # cores of preempted executors that still run
     memory_preempted: int = field(default=0, metadata=MEMORY)
     counts: dict[int, int] = field(default_factory=dict, metadata=MEMORY)
+    granted_s: float = field(default=0.0, metadata=MEMORY)  # when it last got an executor (CLOCK_BOOTTIME)
     problem: str = field(default="", metadata=MEMORY)
     holds: dict[tuple[str, int], Hold] = field(default_factory=dict, metadata=MEMORY)  # by worker and profile
 

@@ -216,10 +216,10 @@ def explain(cluster: ClusterState, entity_id: str, now: Now, ahead: int | None =
         )
     app = cluster.find_application(entity_id)
     if app is not None:
-        return (*_explain_application(cluster, app, now), *explain_sharing.about_application(cluster, app), *_history_lines(app.story))
+        return (*_explain_application(cluster, app, now), *explain_sharing.about_application(cluster, app, now), *_history_lines(app.story))
     worker = cluster.workers.get(entity_id)
     if worker is not None:
-        return (*_explain_worker(cluster, worker, now), *_history_lines(worker.story))
+        return (*_explain_worker(cluster, worker, now), *explain_sharing.about_worker(cluster, worker), *_history_lines(worker.story))
     return ()
 
 
@@ -413,7 +413,7 @@ def _explain_application(cluster: ClusterState, app: Application, now: Now) -> l
         else:
             more = f", {custom.in_words(wanted.needs)}" if wanted.needs else ""
             sentences.append(f"{name} is waiting for more executors with {wanted.unit} core(s) and {wanted.memory_mb} MiB{more}.")
-            limits = explain_sharing.queue_limits(cluster, custom.request_of(wanted.shape, cluster.ledger.queue_of(app)))
+            limits = explain_sharing.queue_limits(cluster, app.id, custom.request_of(wanted.shape, cluster.ledger.queue_of(app)))
             sentences += limits or _capacity(cluster, wanted.unit, wanted.memory_mb, wanted.line, wanted.needs, " per executor")
     for (worker_id, profile_id), hold in list(app.holds.items())[:NAMED]:
         if cluster.is_parked(app.id, profile_id) and hold.until_s > now.boot_s:

@@ -1,16 +1,17 @@
-"""The sentences of `sparkd explain` about queues, preemption, deadlocks and crash loops."""
+"""The sentences of `sparkd explain` about queues, reservations, preemption, deadlocks and crash loops."""
 
 from __future__ import annotations
 
-from . import crash_loop, deadlock, lending, queue_scheduling, waiting
-from .entities import Application, Driver
+from . import admission, applications, crash_loop, deadlock, waiting
+from .entities import Application, Driver, Worker
 from .queues import Size
+from .reservations import Rank, Reservation
 from .resources import Request, in_words
 from .state import ClusterState
 from .values import Now
 
 DEADLOCK_PREVENTION_KEY = "spark.sparkd.deadlockPrevention.enabled"
-#: Maximum number of deadlocked drivers that an explanation lists by id.
+#: Maximum number of deadlocked drivers, or of reservations, that an explanation lists by id.
 NAMED = 5
 
 
@@ -18,7 +19,7 @@ def about_driver(cluster: ClusterState, driver: Driver, now: Now) -> list[str]:
     """Return the sentences about an active driver's crash loop, its queue, and a deadlock that affects it."""
     if driver.state.final:
         return []
-    sentences = []
+    sentences = _own_reservations(cluster, driver.id, now)
     if crash_loop.in_crash_loop(driver, now.wall_ms):
         sentences.append("It is in a crash loop: it keeps failing soon after each restart. Check its stderr.")
     stuck = waiting.deadlocked_drivers(cluster)
@@ -26,12 +27,12 @@ def about_driver(cluster: ClusterState, driver: Driver, now: Now) -> list[str]:
     return [*sentences, *_usage(cluster, driver, driver.state.queued), *(_deadlock(cluster, stuck) if affected else ())]
 
 
-def about_application(cluster: ClusterState, application: Application) -> list[str]:
+def about_application(cluster: ClusterState, application: Application, now: Now) -> list[str]:
     """Return the sentences about an active application's queue, its preempted executors, and a deadlock that affects it."""
     if application.state.final:
         return []
     waits = any((application.id, profile_id) in cluster.demands for profile_id in application.profiles)
-    sentences = _usage(cluster, application, waits)
+    sentences = _own_reservations(cluster, application.id, now) + _usage(cluster, application, waits)
     if claimants := [one.preempted_for for one in application.executors.values() if one.preempted_for]:
         sentences.append(
             f"{len(claimants)} of its executors are preempted for queue {', '.join(sorted(set(claimants)))}. They are killed after the"
@@ -40,28 +41,61 @@ def about_application(cluster: ClusterState, application: Application) -> list[s
     return sentences + (_deadlock(cluster, waiting.deadlocked_drivers(cluster)) if waits and not application.executors else [])
 
 
+def about_worker(cluster: ClusterState, worker: Worker) -> list[str]:
+    """Return the sentences about the reservations and the preempted executors on a worker."""
+    sentences = _listed("Capacity is reserved", list(cluster.reservations.on(worker.id)))
+    executors = [executor for ref in worker.occupied if (executor := applications.executor_at(cluster, ref, worker)) is not None]
+    preempted = sum(bool(executor.preempted_for) for executor in executors)
+    return sentences + ([f"{preempted} of its executors are preempted."] if preempted else [])
+
+
+def _listed(introduction: str, reservations: list[Reservation]) -> list[str]:
+    named = [str(one) for one in reservations[:NAMED]]
+    more = f"; and {len(reservations) - NAMED} more" if len(reservations) > NAMED else ""
+    return [f"{introduction}: {'; '.join(named)}{more}."] if named else []
+
+
+def _own_reservations(cluster: ClusterState, owner: str, now: Now) -> list[str]:
+    sentences, held = [], [one for one in cluster.reservations.of(owner) if one.rank is not Rank.FREED]
+    for one in held[:NAMED]:
+        sentences.append(
+            f"{_words(one.request.size)} are reserved on {one.worker_id} for its {one.purpose}. The reservation waits for"
+            f" {waiting.reservation_status(cluster, one).waits_for}, and expires in {max(0.0, one.until_s - now.boot_s):.0f} s."
+        )
+    return sentences + ([f"It has {len(held) - NAMED} more reservation(s)."] if len(held) > NAMED else [])
+
+
 def driver_limits(cluster: ClusterState, driver: Driver) -> list[str]:
-    """Explain why a driver's queue or deadlock prevention keeps the driver queued. Return nothing if neither does."""
+    """Explain why a limit, a reservation or deadlock prevention keeps a driver queued. Return nothing if none does."""
     request = waiting.driver_request(cluster, driver)
-    sentences = queue_limits(cluster, request)
+    sentences = queue_limits(cluster, driver.id, request)
     if sentences or request.executor is None or not waiting.lacks_executor_capacity(cluster, request):
         return sentences
     needs = f", {in_words(request.executor.needs)}" if request.executor.needs else ""
-    if not lending.fits_idle_cluster(cluster, request.executor):
+    if not any(worker.could_run(request.executor) for worker in cluster.workers.values()):
         return [f"No worker is large enough for its executor with {_words(request.executor.size)}{needs}. Submit it with a smaller one."]
     return [
         f"The driver fits on a worker, but no capacity would remain for an executor with {_words(request.executor.size)}{needs}."
-        f" It waits to prevent a deadlock ({DEADLOCK_PREVENTION_KEY})."
+        f" It waits to prevent a deadlock ({DEADLOCK_PREVENTION_KEY}).",
+        *_listed("The capacity for that executor is reserved", waiting.blocking_reservations(cluster, driver.id, request.executor)),
     ]
 
 
-def queue_limits(cluster: ClusterState, request: Request) -> list[str]:
-    """Explain why a request waits for its queue's maximum, for another queue or for preemption. Otherwise return nothing."""
-    if queue_scheduling.within_maximum(cluster, request):
-        if others := lending.denied_by(cluster, request):
-            return [f"The free capacity is withheld for a waiting request of queue {', '.join(others)}, which is below its guarantee."]
-        pending = cluster.claims.pending(request)
-        return ["Executors of other queues have been preempted. It gets their capacity when they have exited."] if pending else []
+def queue_limits(cluster: ClusterState, owner: str, request: Request) -> list[str]:
+    """Explain why a request waits for a limit of its queue or for reserved capacity. Otherwise return nothing."""
+    match admission.exceeded_limit(cluster, request, owner in cluster.drivers):
+        case "":
+            return _listed("The free capacity that it could use is reserved", waiting.blocking_reservations(cluster, owner, request))
+        case "drivers":
+            return [
+                f"Drivers cannot be preempted, so the drivers of the preemptible queue {request.queue} may hold at most"
+                f" {_words(admission.driver_limit(cluster, request.queue))}. Wait for one to finish, or raise the queue's guarantee."
+            ]
+        case "lacking":
+            return [
+                f"Running drivers with {_words(cluster.ledger.held('lacking', request.queue))} still lack executors. More drivers would"
+                f" slow those jobs down, so it waits until they have their executors or finish ({DEADLOCK_PREVENTION_KEY})."
+            ]
     usage = cluster.ledger.usage(request.queue)
     maximum = f"the maximum of queue {request.queue}, {_words(usage.maximum)}"
     if not usage.maximum.covers(request.size):

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Hashable, Sequence
+from typing import Literal
 
 from .entities import UNLIMITED, Application, Driver, Worker
 from .queues import ZERO, QueueUsage, Size, portion, usage_of, with_default
@@ -12,6 +12,8 @@ from .values import DEFAULT_QUEUE, Queue
 
 #: The limit of a queue whose maximum is 100%. Processes on decommissioned workers must not keep such a queue from using free capacity.
 NO_MAXIMUM = Size(UNLIMITED, 2**62)
+#: The last two repeat parts of the others: Spark drivers that lack executors, and all drivers with one executor of each application.
+Account = Literal["commands", "spark drivers", "executors", "preempted", "reserved", "lacking", "minimum"]
 
 
 class QueueLedger:
@@ -19,17 +21,12 @@ class QueueLedger:
 
     def __init__(self, queues: Sequence[Queue]) -> None:
         self.queues = {queue.name: queue for queue in with_default(queues)}
-        self.preemptible = any(queue.preemptible for queue in queues)
         self.total = ZERO
-        #: The number of Spark drivers that are assigned to workers, by queue. Plain commands are not counted.
-        self.spark_drivers: Counter[str] = Counter()
         #: Set when a queue's usage falls or the cluster changes its size. The scheduler then re-examines requests that a limit blocked.
         self.relaxed = False
-        self._used = dict.fromkeys(self.queues, ZERO)
-        self._preempted = dict.fromkeys(self.queues, ZERO)
         self._workers: dict[str, Size] = {}
-        self._drivers: set[str] = set()
-        self._applications: dict[str, tuple[Size, Size]] = {}
+        self._charges: dict[tuple[Account, Hashable], Size] = {}
+        self._sums: dict[tuple[Account, str], Size] = {}
         self._limits: dict[str, tuple[Size, Size]] = {}
         self._usages: dict[str, QueueUsage] = {}
 
@@ -38,26 +35,38 @@ class QueueLedger:
         name = entity.description.queue
         return name if name in self.queues else DEFAULT_QUEUE
 
+    def held(self, account: Account, name: str) -> Size:
+        """Return the sum of a queue's charges in one account."""
+        return self._sums.get((account, name), ZERO)
+
     def usage(self, name: str) -> QueueUsage:
         """Return a queue's limits and usage."""
-        if name in self._usages:
-            return self._usages[name]
-        queue = self.queues[name]
-        if name not in self._limits:
-            maximum = portion(self.total, queue.maximum) if queue.maximum < 100 else NO_MAXIMUM
-            self._limits[name] = portion(self.total, queue.guarantee), maximum
-        usage = self._usages[name] = usage_of(queue, self.total, *self._limits[name], self._used[name], self._preempted[name])
-        return usage
+        if name not in self._usages:
+            queue = self.queues[name]
+            if name not in self._limits:
+                maximum = portion(self.total, queue.maximum) if queue.maximum < 100 else NO_MAXIMUM
+                self._limits[name] = portion(self.total, queue.guarantee), maximum
+            used = self.held("commands", name).plus(self.held("spark drivers", name)).plus(self.held("executors", name))
+            held = used, self.held("preempted", name), self.held("reserved", name)
+            self._usages[name] = usage_of(queue, self.total, *self._limits[name], *held)
+        return self._usages[name]
 
-    def usages(self) -> Collection[QueueUsage]:
-        """Return the limits and usage of all queues, in no particular order."""
-        if len(self._usages) < len(self.queues):
-            for name in self.queues.keys() - self._usages.keys():
-                self.usage(name)
-        return tuple(self._usages.values())
+    def usages(self) -> list[QueueUsage]:
+        """Return the limits and usage of all queues."""
+        return [self.usage(name) for name in self.queues]
 
-    def sync_worker(self, worker: Worker) -> None:
-        """Update the cluster's size. A disconnected worker still counts, so that a failover does not change the queues' limits."""
+    def charge(self, account: Account, key: Hashable, name: str, size: Size) -> None:
+        """Set the amount that `key` adds to an account of the queue `name`."""
+        before = self._charges.pop((account, key), ZERO)
+        if size != ZERO:
+            self._charges[account, key] = size
+        if size != before:
+            self._sums[account, name] = self.held(account, name).plus(size).minus(before)
+            self._usages.pop(name, None)
+            self.relaxed |= not size.covers(before)
+
+    def sync_worker(self, worker: Worker) -> bool:
+        """Update the cluster's size, and return whether it changed. A disconnected worker counts, so that a failover changes no limit."""
         counts = worker.state in (WorkerState.ALIVE, WorkerState.UNKNOWN) and not worker.info.decommissioned
         size = Size(worker.info.cores, worker.info.memory_mb) if counts else ZERO
         before = self._workers.pop(worker.id, ZERO)
@@ -68,37 +77,19 @@ class QueueLedger:
             self._limits.clear()
             self._usages.clear()
             self.relaxed = True
+        return size != before
 
-    def add_driver(self, driver: Driver) -> None:
-        """Charge a driver to its queue, unless it is charged already."""
-        if driver.id not in self._drivers:
-            self._drivers.add(driver.id)
-            self._charge_driver(driver, 1)
-
-    def remove_driver(self, driver: Driver) -> None:
-        """Stop charging a driver to its queue."""
-        if driver.id in self._drivers:
-            self._drivers.remove(driver.id)
-            self._charge_driver(driver, -1)
-            self.relaxed = True
-
-    def _charge_driver(self, driver: Driver, sign: int) -> None:
-        name, description = self.queue_of(driver), driver.description
-        self._used[name] = self._used[name].plus(Size(sign * description.cores, sign * description.memory_mb))
-        self._usages.pop(name, None)
-        if description.kind != "command":
-            self.spark_drivers[name] += sign
+    def sync_driver(self, driver: Driver, assigned: bool = True) -> None:
+        """Charge a driver to its queue if it is assigned to a worker that counts toward the cluster's size."""
+        name = self.queue_of(driver)
+        size = Size(*driver.shape) if assigned and driver.worker_id in self._workers else ZERO
+        self.charge("commands" if driver.description.kind == "command" else "spark drivers", driver.id, name, size)
+        self.charge("lacking", driver.id, name, size if driver.lacks_executors else ZERO)
+        self.charge("minimum", driver, name, size)
 
     def sync_application(self, application: Application) -> None:
         """Charge an application's current executors to its queue."""
-        used = Size(application.cores_granted, application.memory_granted)
-        preempted = Size(application.cores_preempted, application.memory_preempted)
-        used_before, preempted_before = self._applications.pop(application.id, (ZERO, ZERO))
-        if application.executors:
-            self._applications[application.id] = used, preempted
-        if used != used_before or preempted != preempted_before:
-            name = self.queue_of(application)
-            self._used[name] = self._used[name].plus(used).minus(used_before)
-            self._preempted[name] = self._preempted[name].plus(preempted).minus(preempted_before)
-            self._usages.pop(name, None)
-            self.relaxed |= not (used.covers(used_before) and preempted.covers(preempted_before))
+        name, granted = self.queue_of(application), Size(application.cores_granted, application.memory_granted)
+        self.charge("executors", application.id, name, granted)
+        self.charge("minimum", application, name, Size(*(amount // max(1, len(application.executors)) for amount in granted)))
+        self.charge("preempted", application.id, name, Size(application.cores_preempted, application.memory_preempted))

@@ -1,170 +1,147 @@
-"""The scheduling pass of a cluster with queues. queues.py has the policy, and drivers.py and applications.py launch the processes.
+"""The scheduling pass: it starts the reserved processes that fit, and divides the unreserved capacity. docs/sharing.md has the rules.
 
-Each step serves one queue with its whole part of the free capacity, because placing executors examines all workers.
+A cluster without configured queues has one queue, in which the pass follows Master.schedule: drivers first, then applications.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from operator import attrgetter
-from typing import Any, NamedTuple
+import heapq
+from collections import Counter, defaultdict
+from dataclasses import replace
+from itertools import islice
+from typing import Any
 
-from . import applications, drivers, lending, queues
+from . import admission, applications, drivers, queues
+from .entities import Worker
 from .queues import QueueUsage, Size, Standing
-from .resources import Request
-from .scheduler import ShapeQueue, limit
+from .reservations import Rank, Reservation
+from .resources import Request, counted, covers
+from .scheduler import Order, ShapeQueue
 from .state import ClusterState
 from .values import Now
 
-#: The priorities of requests, highest first: capacity was preempted for the request; it is within its queue's guarantee; it borrows.
-CLAIMED, GUARANTEED, BORROWING = range(3)
+#: The part of the pass's work budget that a request costs if it cannot start. A launch costs 1.
+REJECTION_COST = 0.05
+#: A heap for each queue, with one entry for each group of equal requests. A pass therefore never examines a blocked request twice.
+Lines = dict[str, list[tuple[Order, Request, ShapeQueue[Any]]]]
 
 
-class _Contender(NamedTuple):
-    """A queue with its requests of one priority that fit on a worker."""
-
-    standing: Standing
-    usage: QueueUsage
-    drivers: list[Request]
-    executors: list[Request]
+def runnable(cluster: ClusterState) -> bool:
+    """Return whether the next scheduling pass may launch a process."""
+    return bool(cluster.reservations.changed) or cluster.demands.ready or (cluster.driver_queue.ready and cluster.driver_slots > 0)
 
 
-def schedule(cluster: ClusterState, now: Now, allowance: int) -> None:
-    """Launch drivers and executors until nothing fits, or `allowance`, the work budget of this scheduling pass, is used up."""
-    if cluster.demands.ready:
-        cluster.offer_held()
-    while allowance > 0:
-        cost = _step(cluster, now)
-        if cost is None:
-            if not cluster.held:
-                cluster.claims.granted.clear()
-            return
-        allowance -= cost
+def schedule(cluster: ClusterState, now: Now, allowance: float) -> float:
+    """Launch drivers and executors until nothing fits or `allowance`, the work budget, is used up. Return its unused part."""
+    for one in list(cluster.reservations.pending):  # A reservation moves to capacity that becomes free on another worker first.
+        if (slot := cluster.capacity.first(one.request)) >= 0 and not ((owner := cluster.applications.get(one.owner)) and owner.holds):
+            cluster.release(one)
+            cluster.reserve(replace(one, worker_id=cluster.capacity.id_at(slot), rank=Rank.SECURED))
+    while cluster.reservations.changed and allowance > 0:
+        worker = cluster.workers.get(cluster.reservations.changed.popitem()[0])
+        if worker is not None and (fitting := _first_fitting(cluster, worker)) is not None:
+            allowance -= _start_reserved(cluster, fitting, worker, now)
+    cluster.wake_limited()
+    waiting: ShapeQueue[Any]
+    lines: Lines = defaultdict(list)
+    for waiting in (cluster.driver_queue, cluster.demands) if cluster.driver_slots > 0 else (cluster.demands,):
+        if cluster.capacity.exhausted:
+            waiting.block_all()
+        for order, request in waiting.heads():
+            if isinstance(request, Request):
+                heapq.heappush(lines[request.queue], (order, request, waiting))
+    while lines and allowance > 0:
+        name = min(lines, key=lambda one: cluster.ledger.usage(one).rank) if len(lines) > 1 else next(iter(lines))
+        _, request, waiting = heapq.heappop(lines[name])
+        if (head := waiting.ready_head(request)) is not None and (waiting is cluster.demands or cluster.driver_slots > 0):
+            if cluster.capacity.first(request) < 0:
+                waiting.block(request)
+            elif waiting is cluster.driver_queue:
+                allowance -= _serve_driver(cluster, head[1], request, now)
+            elif admission.exceeded_limit(cluster, request):
+                waiting.defer(request)
+            else:
+                allowance -= _serve_application(cluster, head[1], request, lines, now)
+            if (head := waiting.ready_head(request)) is not None:
+                heapq.heappush(lines[name], (head[0], request, waiting))
+        allowance -= REJECTION_COST
+        if not lines[name]:
+            del lines[name]
+    return allowance
 
 
-def _step(cluster: ClusterState, now: Now) -> int | None:
-    """Serve the queue that is next in line, and return the cost. Return None if no request can be served."""
-    if cluster.capacity.exhausted:
-        cluster.driver_queue.block_all()
-        cluster.demands.block_all()
-        return None
-    may_start_drivers = not cluster.bulk.pending and cluster.placed_drivers < limit(cluster.policy.max_drivers)
-    of_drivers, of_executors = cluster.driver_queue.ready_by_queue() if may_start_drivers else {}, cluster.demands.ready_by_queue()
-    usages = [one for one in cluster.ledger.usages() if one.queue.name in of_executors or one.queue.name in of_drivers]
-    for priority in (CLAIMED, GUARANTEED, BORROWING) if cluster.claims.granted else (GUARANTEED, BORROWING):
-        contenders = _contenders(cluster, priority, usages, of_drivers, of_executors)
-        first = next(contenders, None)
-        if first is None:
-            continue
-        allowed = first.usage.below_guarantee
-        # A queue without competitors gets its guaranteed and its borrowed capacity in one step, so that its executors are not split.
-        if priority == BORROWING or (priority == GUARANTEED and len(usages) == 1 and not first.drivers):
-            borrowable = lending.borrowable(cluster, first.usage.queue.name, lending.withholding_queues(cluster))
-            allowed = borrowable if priority == BORROWING else Size(*map(max, allowed, borrowable))
-            if (cost := _deny_withheld(cluster, first, allowed, now)) is not None:
-                return cost
-        if first.drivers:
-            return _serve_driver(cluster, first.drivers, now)
-        return _serve_application(cluster, first, contenders, allowed, now)
+def _first_fitting(cluster: ClusterState, worker: Worker) -> Reservation | None:
+    """Return a reservation whose owner waits for it, and that fits in the capacity which the reservations before it leave free."""
+    free, amounts = Size(worker.cores_free, worker.memory_free), Counter(counted(worker.resources_free))
+    for one in cluster.reservations.on(worker.id):
+        if (one.purpose == "driver" or one.profile_id is not None) and free.covers(one.request.size) and covers(amounts, one.request.needs):
+            return one if worker.could_run(one.request) else None
+        free = free.minus(one.request.size)
+        amounts.subtract(dict(one.request.needs))
     return None
 
 
-def _deny_withheld(cluster: ClusterState, contender: _Contender, allowed: Size, now: Now) -> int | None:
-    """Defer a request of this queue that is larger than `allowed`, and return the cost. Return None if there is no such request.
+def _start_reserved(cluster: ClusterState, reservation: Reservation, worker: Worker, now: Now) -> int:
+    """End a reservation that fits, launch its process unless a limit now prevents that, and return the cost."""
+    owner, request, profile_id = reservation.owner, reservation.request, reservation.profile_id
+    uncontested = reservation.purpose == "first executor" and not cluster.driver_queue.ready and cluster.demands.ready_count() == 1
+    cluster.release(reservation)
+    if profile_id is None:
+        if cluster.driver_slots > 0 and not admission.exceeded_limit(cluster, request, driver=True):
+            return drivers.launch(cluster, cluster.drivers[owner], worker, now)
+        cluster.release(*cluster.reservations.of(owner))
+        return 1
+    application, usage = cluster.applications[owner], cluster.ledger.usage(request.queue)
+    wanted = applications.demand(cluster, application, profile_id)
+    if admission.exceeded_limit(cluster, request):
+        return 1
+    if uncontested and cluster.capacity.first(wanted.shape) >= 0:
+        # No other request can use the unreserved capacity, so the application's executors are spread over the workers as usual.
+        return applications.serve(cluster, application, profile_id, wanted.shape, now, lambda _: usage.below_maximum)
+    growth = min(cluster.capacity.free(worker.id)[0], (usage.below_guarantee if usage.underserved else usage.below_maximum).cores)
+    cores = wanted.cores_per_executor or min(wanted.cores_left, max(request.cores, growth))
+    return applications.launch(cluster, application, profile_id, [(worker, cores)], now)
 
-    An application without executors gets one instead, because its driver may hold the capacity that the withholding queue needs.
-    """
-    request = next((one for one in (*contender.drivers, *contender.executors) if not allowed.covers(one.size)), None)
-    if request is None:
-        return None
-    if request in contender.drivers:
+
+def _serve_driver(cluster: ClusterState, driver_id: str, request: Request, now: Now) -> int:
+    """Launch a driver together with the reservation for its first executor, or defer all equal requests. Return the cost."""
+    missing = admission.unreserved(cluster, driver_id, request)
+    slots = None if admission.exceeded_limit(cluster, missing, driver=True) else admission.choose_slots(cluster, missing)
+    if slots is None:
         cluster.driver_queue.defer(request)
-    else:
-        for app_id, profile_id in cluster.demands.keys_of(request):
-            if not (application := cluster.applications[app_id]).counts.get(profile_id):
-                return applications.serve(cluster, application, profile_id, request, now, lambda _: request.size)[0]
-        cluster.demands.defer(request)
-    if cluster.deadlines.due(("lending", "", 0)) is None:
-        cluster.deadlines.set(("lending", "", 0), now.boot_s + lending.RETRY_S)
-    return 0
-
-
-def _contenders(
-    cluster: ClusterState,
-    priority: int,
-    usages: list[QueueUsage],
-    of_drivers: Mapping[str, list[Request]],
-    of_executors: Mapping[str, list[Request]],
-) -> Iterator[_Contender]:
-    """Yield the queues that have a request of this priority, in order of standing. Most steps need only the first queue."""
-    if priority == BORROWING:
-        ranked = sorted(usages, key=attrgetter("borrowing_rank"))
-    else:
-        ranked = sorted([usage for usage in usages if usage.underserved], key=attrgetter("guaranteed_rank"))
-    for usage in ranked:
-        name = usage.queue.name
-        for_drivers = [one for one in of_drivers.get(name, ()) if _eligible(cluster, cluster.driver_queue, one, usage, priority)]
-        for_executors = [one for one in of_executors.get(name, ()) if _eligible(cluster, cluster.demands, one, usage, priority)]
-        if for_drivers or for_executors:
-            yield _Contender(usage.standing(borrowing=priority == BORROWING), usage, for_drivers, for_executors)
-
-
-def _eligible(cluster: ClusterState, waiting: ShapeQueue[Any], request: Request, usage: QueueUsage, priority: int) -> bool:
-    """Return whether a request can be served with this priority. Block the request if it fits on no worker or exceeds the maximum."""
-    if priority == CLAIMED and request not in cluster.claims.granted:
-        return False
-    if priority != BORROWING and not usage.below_guarantee.covers(request.size):
-        return False
-    if cluster.capacity.first(request) < 0:
-        waiting.block(request)
-        return False
-    if not within_maximum(cluster, request):
-        waiting.defer(request)
-        return False
-    return True
-
-
-def within_maximum(cluster: ClusterState, request: Request) -> bool:
-    """Return whether a queue's maximum allows a request. A Spark driver must leave capacity for an executor, unless it is the first."""
-    needs_executor = request.executor is not None and cluster.ledger.spark_drivers[request.queue] > 0
-    return cluster.ledger.usage(request.queue).below_maximum.covers(request.size_with_executor if needs_executor else request.size)
-
-
-def _serve_driver(cluster: ClusterState, requests: list[Request], now: Now) -> int:
-    """Launch the oldest driver among `requests`, and return the cost."""
-    (_, driver_id), request = min((head, request) for request in requests if (head := cluster.driver_queue.head(request)) is not None)
-    granted = cluster.claims.granted
-    if not drivers.place(cluster, driver_id, request, now, claimed=request in granted):
         return 0
-    granted[request] -= 1
-    if granted[request] <= 0:
-        del granted[request]
-    return cluster.usage.work("driver", driver_id)
+    if cluster.policy.spread_out_drivers:
+        cluster.position = (slots[0] + 1) % len(cluster.capacity)
+    if missing.executor is not None and slots[1] >= 0:
+        cluster.reserve_first_executor(driver_id, missing.executor, cluster.capacity.id_at(slots[1]), now.boot_s)
+    return drivers.launch(cluster, cluster.drivers[driver_id], cluster.workers[cluster.capacity.id_at(slots[0])], now)
 
 
-def _serve_application(cluster: ClusterState, first: _Contender, others: Iterator[_Contender], allowed: Size, now: Now) -> int:
-    """Launch executors for the next application of the queue `first`, and return the cost. allowed: the limit of the queue's growth."""
-    total, demands = cluster.ledger.total, cluster.demands
-    shares = [0.0]
-    if first.usage.queue.order == "fair":
-        ranked = sorted((*_share(cluster, key[0]), key, one) for one in first.executors for key in demands.keys_of(one))
-        _, _, (app_id, profile_id), request = ranked[0]
-        shares = [item[0] for item in ranked]
-    else:
-        (_, (app_id, profile_id)), request = min((head, one) for one in first.executors if (head := demands.head(one)) is not None)
+def _serve_application(cluster: ClusterState, key: tuple[str, int], request: Request, lines: Lines, now: Now) -> int:
+    """Launch an application's part of the free capacity, for which the requests in `lines` compete. Return the cost."""
+    application, ledger = cluster.applications[key[0]], cluster.ledger
+    if not cluster.policy.queues:
+        return applications.serve(cluster, application, key[1], request, now)
+    usage, rivals = ledger.usage(request.queue), [one for _, one, line in lines[request.queue] if line is cluster.demands]
 
     def budget(free: Size) -> Size:
         """Return the application's part of `free`, which is at least one executor."""
         if free.cores == request.cores:
             return request.size
-        of_queue = queues.quota([first.standing, *(other.standing for other in others)], free, total)
-        of_application = queues.quota([Standing(share) for share in shares], Size(*map(min, of_queue, allowed)), total)
-        return Size(*map(max, of_application, request.size))
+        part = _part_of_queue(usage, [ledger.usage(name) for name in lines], free, ledger.total)
+        if usage.queue.order == "fair":
+            orders = heapq.merge(*(cluster.demands.entries(one) for one in (request, *rivals)))
+            shares = sorted(Standing(order[1]) for order, _ in islice(orders, 1 + part.cores // request.cores))
+            part = queues.quota(shares, part, ledger.total)
+        elif not application.cores_granted and (rivals or cluster.demands.count(request) > 1):
+            part = Size(part.cores, request.memory_mb)  # After one executor, the other applications without executors go first.
+        return Size(*map(max, part, request.size))
 
-    return applications.serve(cluster, cluster.applications[app_id], profile_id, request, now, budget)[0]
+    return applications.serve(cluster, application, key[1], request, now, budget)
 
 
-def _share(cluster: ClusterState, app_id: str) -> tuple[float, int]:
-    """Return an application's share of the cluster, and its position in the registration order."""
-    application = cluster.applications[app_id]
-    return queues.share(Size(application.cores_granted, application.memory_granted), cluster.ledger.total), application.number
+def _part_of_queue(usage: QueueUsage, competing: list[QueueUsage], free: Size, total: Size) -> Size:
+    """Return the part of `free` that belongs to the queue with the lowest rank. Guarantees are filled before any capacity is lent."""
+    standings = [one.standing for one in sorted(competing, key=lambda one: one.rank) if one.underserved == usage.underserved]
+    allowed = usage.below_guarantee if usage.underserved and len(competing) > 1 else usage.below_maximum
+    return Size(*map(min, queues.quota(standings, free, total), allowed))

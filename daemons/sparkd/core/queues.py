@@ -6,7 +6,6 @@ fractions, as with the DominantResourceCalculator of YARN's Capacity Scheduler.
 
 from __future__ import annotations
 
-import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -89,40 +88,31 @@ class QueueUsage(NamedTuple):
     maximum: Size
     used: Size  # the queue's drivers and executors, without `preempted`
     preempted: Size  # the queue's preempted executors that still run
+    taken: Size  # `used` and the reservations that count toward the queue
     below_guarantee: Size  # the capacity that the queue can add without exceeding its guarantee
     below_maximum: Size  # the capacity that the queue can add without exceeding its maximum
     underserved: bool  # the queue is below its guarantee in both cores and memory
-    reclaimable: bool  # the queue is preemptible and uses more than its guarantee
-    # The sort keys for guaranteed and for borrowed capacity. Each starts with the queue's level (see Standing).
-    guaranteed_rank: tuple[float, float, str]
-    borrowing_rank: tuple[float, float, str]
+    standing: Standing
+    rank: tuple[bool, float, float, str]  # the queue with the lowest rank gets the next free capacity
 
-    def standing(self, borrowing: bool) -> Standing:
-        """Return the queue's standing. A queue that is not underserved has a standing only as a borrower."""
-        return Standing(self.borrowing_rank[0]) if borrowing else Standing(self.guaranteed_rank[0], self.queue.guarantee / 100)
+    @property
+    def excess(self) -> Size:
+        """The capacity that other queues may reclaim by preemption. It is negative below the guarantee."""
+        return self.used.minus(self.guaranteed) if self.queue.preemptible else ZERO
 
 
-def usage_of(queue: Queue, total: Size, guaranteed: Size, maximum: Size, used: Size, preempted: Size) -> QueueUsage:
+def usage_of(queue: Queue, total: Size, guaranteed: Size, maximum: Size, used: Size, preempted: Size, reserved: Size) -> QueueUsage:
     """Evaluate a queue's usage in a cluster of size `total`.
 
     Below their guarantees, queues grow in proportion to those guarantees. Above them, all queues borrow equal amounts.
     """
-    allowed = Size(maximum.cores - used.cores - preempted.cores, maximum.memory_mb - used.memory_mb - preempted.memory_mb)
-    owed = Size(min(guaranteed.cores - used.cores, allowed.cores), min(guaranteed.memory_mb - used.memory_mb, allowed.memory_mb))
-    fraction, guarantee = share(used, total), queue.guarantee / 100
-    return QueueUsage(
-        queue,
-        guaranteed,
-        maximum,
-        used,
-        preempted,
-        below_guarantee=owed,
-        below_maximum=allowed,
-        underserved=min(owed) > 0,
-        reclaimable=queue.preemptible and not guaranteed.covers(used),
-        guaranteed_rank=(fraction / guarantee if guarantee else math.inf, -guarantee, queue.name),
-        borrowing_rank=(fraction - guarantee, -guarantee, queue.name),
-    )
+    taken = used.plus(reserved)
+    allowed = maximum.minus(taken).minus(preempted)
+    owed = Size(*map(min, guaranteed.minus(taken), allowed))
+    fraction, guarantee, underserved = share(taken, total), queue.guarantee / 100, min(owed) > 0
+    standing = Standing(fraction / guarantee, guarantee) if underserved else Standing(fraction - guarantee)
+    rank = (not underserved, standing.level, -guarantee, queue.name)
+    return QueueUsage(queue, guaranteed, maximum, used, preempted, taken, owed, allowed, underserved, standing, rank)
 
 
 def quota(standings: Sequence[Standing], free: Size, total: Size) -> Size:

@@ -8,6 +8,7 @@ unchanged if the new leader fails during recovery.
 from __future__ import annotations
 
 import contextlib
+from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import TypeVar, cast
@@ -16,6 +17,9 @@ from . import applications, preemption
 from .codec import CodecError, decode, learn
 from .effects import NotifyApplication, Write
 from .entities import Application, Counters, Driver, Executor, Forgotten, Worker
+from .queues import Size
+from .reservations import FIRST_EXECUTOR_S
+from .resources import counted
 from .scheduler import CapacityIndex
 from .state import ClusterState, Unreadable
 from .states import ApplicationState, WorkerState
@@ -100,6 +104,7 @@ def recover(policy: Policy, records: Iterable[StoredRecord], now: Now, foreseen:
     _workers(cluster, workers, now)
     _drivers(cluster, drivers)
     _applications(cluster, apps, executors)
+    _first_executors(cluster, apps, now)
     preemption.resume(cluster, now)
     for stored in records:
         cluster.account(stored.kind, stored.id, stored.size or len(Write(stored.kind, stored.id, stored.record).body()))
@@ -141,7 +146,7 @@ def _drivers(cluster: ClusterState, drivers: list[Driver]) -> None:
             continue
         driver.confirmed = driver.runs > 0
         cluster.drivers_of.setdefault(driver.worker_id, set()).add(driver.id)
-        cluster.ledger.add_driver(driver)
+        cluster.ledger.sync_driver(driver)
         worker = cluster.workers.get(driver.worker_id)
         if worker is not None and worker.state is not WorkerState.DEAD:
             worker.occupy(driver.ref, *driver.shape, driver.resources)
@@ -180,3 +185,24 @@ def _applications(cluster: ClusterState, apps: list[Application], executors: lis
             worker.occupy(executor.ref, executor.cores, executor.memory_mb, executor.resources)
     for app in cluster.applications.values():
         applications.sync_demands(cluster, app)
+
+
+def _first_executors(cluster: ClusterState, apps: list[Application], now: Now) -> None:
+    """Reserve the first executors of starting drivers again, before queued drivers can take that capacity."""
+    served = {app.description.driver_id for app in apps if app.next_executor}
+    recent = (one for one in cluster.drivers.values() if one.worker_id and now.wall_ms - one.launched_ms < FIRST_EXECUTOR_S * 1000)
+    starting = [(one, executor) for one in recent if one.id not in served and (executor := cluster.requirements(one).executor)]
+    if not starting:
+        return
+    # The cluster's own index is empty until the workers register.
+    expected = CapacityIndex({worker.id: worker.lines for worker in cluster.workers.values()})
+    for worker in cluster.workers.values():
+        if worker.state is not WorkerState.DEAD and not worker.info.decommissioned:
+            expected.set(worker.id, worker.cores_free, worker.memory_free, counted(worker.resources_free))
+    for driver, executor in starting:
+        if (slot := expected.first(executor)) >= 0:
+            worker_id = expected.id_at(slot)
+            amounts = Counter(expected.amounts(worker_id)) - Counter(dict(executor.needs))
+            expected.set(worker_id, *Size(*expected.free(worker_id)).minus(executor.size), amounts)
+            cluster.reserve_first_executor(driver.id, executor, worker_id, now.boot_s)
+            cluster.set_lacking(driver, driver.lacks_executors or "spark.executor.cores" not in driver.description.properties)

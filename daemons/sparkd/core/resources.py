@@ -21,7 +21,7 @@ Needs = tuple[tuple[str, int], ...]
 
 
 class Request(NamedTuple):
-    """A process's requirements, together with its queue. executor: for a Spark driver, the executor for which capacity must remain."""
+    """A process's requirements, together with its queue. executor: for a Spark driver, the executor that is reserved with it."""
 
     cores: int
     memory_mb: int

@@ -8,7 +8,7 @@ is not examined again until a worker has enough free capacity.
 from __future__ import annotations
 
 import heapq
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Generic, TypeVar
@@ -19,6 +19,8 @@ from .resources import Shape as Shape
 from .values import Policy
 
 K = TypeVar("K")
+#: The sort key of a queued entry.
+Order = tuple[float, ...]
 
 #: A placeholder Spark version that no worker has. It is used to postpone a driver or an executor request. The request stays in the queue
 #: with this version, so it matches no worker. When the delay ends, the request is queued again with its real version.
@@ -215,7 +217,7 @@ class _ShapeHeap(Generic[K]):
 
     def __init__(self, shape: Shape) -> None:
         self.shape = shape
-        self.heap: list[tuple[tuple[int, int], K]] = []
+        self.heap: list[tuple[Order, K]] = []
         self.blocked = False
         self.size = 0
 
@@ -229,7 +231,7 @@ class ShapeQueue(Generic[K]):
 
     def __init__(self) -> None:
         self._lines: dict[Shape, _ShapeHeap[K]] = {}
-        self._members: dict[K, tuple[tuple[int, int], Shape]] = {}
+        self._members: dict[K, tuple[Order, Shape]] = {}
         self._ready: set[Shape] = set()
         self._deferred: set[Shape] = set()
 
@@ -250,7 +252,7 @@ class ShapeQueue(Generic[K]):
         """Whether any queued entry may fit on a worker, that is, whether any group of entries is not blocked."""
         return bool(self._ready)
 
-    def add(self, key: K, order: tuple[int, int], shape: Shape) -> None:
+    def add(self, key: K, order: Order, shape: Shape) -> None:
         """Queue a key with its resource requirements (`shape`). If the key is already queued, update its order and requirements."""
         known = self._members.get(key)
         if known == (order, shape):
@@ -290,8 +292,10 @@ class ShapeQueue(Generic[K]):
             # The removed key is still in the heap. Call `head` for its side effect, which pops removed keys from the top of the heap.
             # Without this call, removed keys would pile up and slow down a later call.
             self.head(known[1])
+            if len(line.heap) > 2 * line.size + 16:
+                line.heap = list(self.entries(known[1]))
 
-    def head(self, shape: Shape) -> tuple[tuple[int, int], K] | None:
+    def head(self, shape: Shape) -> tuple[Order, K] | None:
         """Return the order and key of the first entry with these resource requirements, or None."""
         line = self._lines.get(shape)
         if line is None:
@@ -301,11 +305,30 @@ class ShapeQueue(Generic[K]):
             heapq.heappop(heap)
         return heap[0] if heap else None
 
-    def heads(self) -> list[tuple[tuple[int, int], Shape]]:
+    def ready_count(self) -> int:
+        """Return the number of entries that are not blocked."""
+        return sum(self._lines[shape].size for shape in self._ready)
+
+    def ready_head(self, shape: Shape) -> tuple[Order, K] | None:
+        """Return the first entry with these resource requirements, or None if there is none or the entries are blocked."""
+        return self.head(shape) if shape in self._ready else None
+
+    def heads(self) -> list[tuple[Order, Shape]]:
         """Return a heap with one item for each unblocked group of entries: (order of its first entry, its resource requirements)."""
         found = [(head[0], shape) for shape in self._ready if (head := self.head(shape)) is not None]
         heapq.heapify(found)
         return found
+
+    def entries(self, shape: Shape) -> Iterator[tuple[Order, K]]:
+        """Yield the order and key of the entries with these requirements, in queue order. The cost depends only on how many are read."""
+        heap = self._lines[shape].heap if shape in self._lines else []
+        frontier, last = [(heap[0], 0)] if heap else [], None
+        while frontier:
+            entry, index = heapq.heappop(frontier)
+            if entry != last and self._members.get(entry[1]) == (entry[0], shape):
+                yield (last := entry)
+            for child in range(2 * index + 1, min(2 * index + 3, len(heap))):
+                heapq.heappush(frontier, (heap[child], child))
 
     def block(self, shape: Shape) -> None:
         """Skip all entries with these resource requirements until `wake` unblocks them, because no worker has capacity for them."""
@@ -333,29 +356,16 @@ class ShapeQueue(Generic[K]):
             self._ready.add(shape)
 
     def requests(self) -> list[Request]:
-        """Return the requirements of all groups that have a queue. In a cluster with queues, only postponed entries have none."""
+        """Return the requirements of all groups, except those of postponed entries."""
         return [shape for shape in self._lines if isinstance(shape, Request)]
-
-    def ready_by_queue(self) -> dict[str, list[Request]]:
-        """Return the requirements of the unblocked groups by queue, in no particular order."""
-        found: defaultdict[str, list[Request]] = defaultdict(list)
-        for shape in self._ready:
-            if isinstance(shape, Request):
-                found[shape.queue].append(shape)
-        return found
 
     def postponed_keys(self) -> list[K]:
         """Return the keys of the postponed entries (see NOWHERE)."""
-        return [key for shape in self._lines if not isinstance(shape, Request) and shape[2] == NOWHERE for key in self.keys_of(shape)]
+        return [key for shape in self._lines if not isinstance(shape, Request) and shape[2] == NOWHERE for _, key in self.entries(shape)]
 
     def count(self, shape: Shape) -> int:
         """Return the number of entries with these requirements."""
         return self._lines[shape].size if shape in self._lines else 0
-
-    def keys_of(self, shape: Shape) -> list[K]:
-        """Return the keys with these requirements, in queue order."""
-        entries = sorted(self._lines[shape].heap) if shape in self._lines else []
-        return list(dict.fromkeys(key for order, key in entries if self._members.get(key) == (order, shape)))
 
     def wake(self, cores: int, memory_mb: int, lines: Collection[str] = (), amounts: Amounts = NO_RESOURCES) -> None:
         """Unblock the queued entries that would fit on a worker with this free capacity and these Spark versions (`lines`)."""
@@ -411,6 +421,10 @@ class Demand:
     def open(self) -> bool:
         """Whether the core and executor limits allow at least one more executor."""
         return self.cores_left >= self.unit and self.executors_left > 0
+
+    def without(self, cores: int) -> Demand:
+        """Return the demand that remains after one executor with this many cores."""
+        return Demand(self.cores_left - cores, self.executors_left - 1, self.cores_per_executor, self.memory_mb, self.line, self.needs)
 
 
 def plan_executors(demand: Demand, free: Sequence[Free], spread_out: bool, amounts: Sequence[Amounts] = ()) -> list[int]:

@@ -6,12 +6,11 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection
+from collections.abc import Collection, Hashable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import islice
 
 from .bulk import BulkRequests
-from .claims import Claims
 from .codec import encode
 from .deadlines import Deadlines
 from .deadlock import executor_of
@@ -19,9 +18,11 @@ from .effects import Effect, Outcome, Transition, Write
 from .entities import STATE_HISTORY_LENGTH, Application, Counters, Driver, Executor, Forgotten, Worker
 from .ids import name_slot, plain_name
 from .ledger import QueueLedger
+from .queues import ZERO, Size, share
 from .requests import RequestIndex
-from .resources import counted, request_of
-from .scheduler import NOWHERE, CapacityIndex, Shape, ShapeQueue
+from .reservations import ENDING_S, FIRST_EXECUTOR_S, Rank, Reservation, Reservations
+from .resources import Request, counted, request_of
+from .scheduler import NOWHERE, CapacityIndex, Order, Shape, ShapeQueue, limit
 from .states import ApplicationState, WorkerState
 from .transitions import APPLICATION, DRIVER, EXECUTOR, WORKER, ApplicationEvent, DriverEvent, ExecutorEvent, Step, WorkerEvent, following
 from .usage import StoreUsage
@@ -51,9 +52,6 @@ NOTHING = Outcome()
 #: because the id counters are written first and an application is written before its executors.
 _ORDER = {"meta": 0, "application": 1, "executor": 2, "driver": 3, "worker": 4}
 
-#: When several executors are killed together, their capacity is not reassigned until all have exited or this many seconds have passed. See
-#: `expect_end`.
-ENDING_S = 2.0
 #: Duration of a worker's first exclusion after a failed start, in seconds. See backoff.py.
 FIRST_EXCLUSION_S = 5.0
 
@@ -82,8 +80,12 @@ class ClusterState:
         self.requests = RequestIndex()
         self.usage = StoreUsage()
         self.ledger = QueueLedger(policy.queues)
-        self.claims = Claims()
-        self.next_preemption_s = 0.0  # the earliest time (CLOCK_BOOTTIME) of the next search for executors to preempt
+        self.reservations = Reservations()
+        # The state of the review in reserving.py. Its keys are (driver id, None) or (application id, resource profile id).
+        self.waiting_since: dict[tuple[str, int | None], float] = {}
+        self.reviewed: set[Hashable] = set()  # the keys that were examined, and the searches that found nothing
+        self.next_review_s = 0.0
+        self.review_position = 0
         self.bulk = BulkRequests()
         # The `forgotten-N` records by N. They remember the ids of entries that were dropped from the history.
         self.forgotten: dict[int, Forgotten] = {}
@@ -98,16 +100,13 @@ class ClusterState:
         self.deadlines: Deadlines[tuple[str, str, int]] = Deadlines()
         # The resource requirements of postponed executor requests, by (application id, resource profile id). See the `park` method.
         self._postponed: dict[tuple[str, int], Shape] = {}
-        self._ending: set[ProcessRef] = set()  # executors that were killed together and have not exited yet
-        # The time (CLOCK_BOOTTIME) at which the wait for the executors in `_ending` times out.
-        self._ending_until = 0.0
-        self._held: dict[str, None] = {}  # workers whose freed capacity has not been offered to waiting applications yet
+        self._exiting: dict[str, set[ProcessRef]] = {}  # by application id; see `expect_exits`
         # Start and end (CLOCK_BOOTTIME) of the last period in which this leader was unable to process requests.
         self.last_pause = (0.0, 0.0)
         # The index of the worker at which the next round-robin search for a driver's worker starts.
         self.position = 0
-        # `executor_failures` starts at 0 instead of being absent, so that monitoring can detect its first increase.
-        self.counters: Counter[str] = Counter(executor_failures=0)
+        # These counters start at 0 instead of being absent, so that monitoring can detect their first increase.
+        self.counters: Counter[str] = Counter(executor_failures=0, preempted_executors=0)
         self.unreadable: list[Unreadable] = []
         self._dirty: dict[tuple[str, str], None] = {}
         self._effects: list[Effect] = []
@@ -195,6 +194,21 @@ class ClusterState:
         """The number of drivers that are assigned to workers. spark.deploy.maxDrivers limits this number."""
         return len(self.drivers) - len(self.driver_queue)
 
+    @property
+    def driver_slots(self) -> int:
+        """The number of drivers that may start. It is 0 during `killall`, whose queued drivers must not start in the freed capacity."""
+        return 0 if self.bulk.pending else limit(self.policy.max_drivers) - self.placed_drivers
+
+    def waiting_requests(self, most: int) -> Iterator[tuple[Order, tuple[str, int | None], Request]]:
+        """Yield the order, key and requirements of the first `most` drivers or resource profiles in each group of equal requests."""
+        for request in self.driver_queue.requests():
+            yield from ((order, (key, None), request) for order, key in islice(self.driver_queue.entries(request), most))
+        for request in self.demands.requests():
+            yield from ((order, key, request) for order, key in islice(self.demands.entries(request), most))
+        for (app_id, profile_id), shape in self._postponed.items():
+            application = self.applications[app_id]
+            yield self._order(application, profile_id), (app_id, profile_id), request_of(shape, self.ledger.queue_of(application))
+
     # --- changing state
 
     def move_driver(self, driver: Driver, event: DriverEvent, now: Now, cause: str = "") -> None:
@@ -216,7 +230,9 @@ class ClusterState:
             if WorkerState.DEAD in (before, after) or WorkerState.DECOMMISSIONED in (before, after):
                 worker.story = step
                 self.touch("worker", worker.id)
-        self.ledger.sync_worker(worker)
+        if self.ledger.sync_worker(worker):
+            for driver_id in self.drivers_of.get(worker.id, ()):
+                self.ledger.sync_driver(self.drivers[driver_id])
         self.sync_capacity(worker)
 
     def move_application(self, application: Application, event: ApplicationEvent, now: Now, cause: str = "") -> None:
@@ -264,97 +280,86 @@ class ClusterState:
         key = self._worker_checks.take(now.boot_s)
         return None if key is None else key[0]
 
-    def expect_end(self, ref: ProcessRef, now: Now) -> None:
-        """Record that the leader is killing an executor and is waiting for it to exit.
+    # --- reservations
 
-        An application's executors are often killed together. Their capacity is offered to waiting applications only after the last of them
-        exits, or after ENDING_S seconds. If it were offered after each exit, the next application would get all its executors on the first
-        workers to become free. Apache's Master spreads that application out, because it treats all the capacity as free immediately.
+    def reserve(self, one: Reservation) -> None:
+        """Add a reservation. It counts toward its queue if its capacity is secured, or if it is for a first executor."""
+        self.reservations.add(one)
+        self._sync_reservation(one, one.request.size)
+
+    def reserve_first_executor(self, driver_id: str, executor: Request, worker_id: str, started_s: float) -> None:
+        """Reserve free capacity for the first executor of a driver that starts at `started_s` (Now.boot_s)."""
+        self.reserve(Reservation(driver_id, "first executor", executor, worker_id, Rank.SECURED, started_s + FIRST_EXECUTOR_S))
+
+    def release(self, *reservations: Reservation) -> None:
+        """End reservations, and offer their capacity to waiting work."""
+        for one in reservations:
+            self.reservations.remove(one)
+            self._sync_reservation(one, ZERO)
+
+    def _sync_reservation(self, one: Reservation, charged: Size) -> None:
+        if one.rank is Rank.SECURED or one.purpose == "first executor":
+            self.ledger.charge("reserved", one, one.request.queue, charged)
+        if one.worker_id in self.workers:
+            self.sync_capacity(self.workers[one.worker_id])
+
+    def expect_exits(self, app_id: str, executors: Iterable[Executor], now: Now) -> float:
+        """Record that an application's executors are being killed together. Return the time at which the wait for their exits ends.
+
+        Until the last one exits, the capacity of the others is reserved. The next application would otherwise get all its executors on the
+        first workers to become free. Apache's Master spreads that application out, because it treats all the capacity as free immediately.
         """
-        self.wake_held(now)
-        if not self._ending:
-            self._ending_until = now.boot_s + ENDING_S
-        self._ending.add(ref)
+        refs = {one.ref for one in executors if one.worker_id in self.workers and self.workers[one.worker_id].connected}
+        if refs and app_id not in self._exiting:
+            self._exiting[app_id] = set()
+            self.deadlines.set(("exits", app_id, 0), now.boot_s + ENDING_S)
+        self._exiting.get(app_id, set()).update(refs)
+        return self.deadlines.due(("exits", app_id, 0)) or now.boot_s
 
-    def cancel_expected_exits(self, worker: Worker) -> None:
-        """Stop waiting for killed executors to exit on a worker that is not responding."""
-        self._ending.difference_update(worker.occupied)
+    def exited(self, worker: Worker, ref: ProcessRef, freed: Request, now: Now) -> None:
+        """Handle a process's exit, which has freed the capacity `freed`. See `expect_exits`."""
+        exiting = self._exiting.get(ref.owner, set())
+        if ref in exiting:
+            exiting.remove(ref)
+            if not exiting:
+                self.end_exits(ref.owner)
+            elif self.demands and (application := self.find_application(ref.owner)) is not None:
+                freed = freed._replace(queue=self.ledger.queue_of(application))
+                self.reserve(Reservation(ref.owner, "freed capacity", freed, worker.id, Rank.FREED, now.boot_s + ENDING_S))
 
-    @property
-    def ending_until(self) -> float:
-        """The time (CLOCK_BOOTTIME) at which the wait for killed executors to exit times out, or minus infinity if none are exiting."""
-        return self._ending_until if self._ending else float("-inf")
-
-    @property
-    def held(self) -> Collection[str]:
-        """The ids of workers whose freed capacity has not been offered to waiting applications yet."""
-        return self._held.keys()
-
-    def mark_ended(self, ref: ProcessRef, now: Now) -> bool:
-        """Record an executor's exit. Return True if it was killed together with other executors and some of those are still running."""
-        if ref not in self._ending or self._ending_until <= now.boot_s:
-            return False
-        self._ending.discard(ref)
-        return bool(self._ending)
-
-    def next_held(self) -> float | None:
-        """Return the deadline for offering the capacity of killed executors to waiting applications, or None if no capacity is withheld."""
-        return self._ending_until if self._held else None
-
-    def wake_held(self, now: Now) -> None:
-        """Offer the capacity freed by killed executors to waiting applications, if all of them have exited or the wait has timed out."""
-        if self._ending and self._ending_until <= now.boot_s:
-            self._ending.clear()
-        if self._held and not self._ending:
-            self.offer_held()
-
-    def offer_held(self) -> None:
-        """Offer the capacity freed by killed executors to waiting applications now, even if other killed executors are still exiting.
-
-        This is also called before each scheduling pass. A new application could otherwise take the freed capacity ahead of the applications
-        that were already waiting for it.
-        """
-        held, self._held = self._held, {}
-        for worker_id in held:
-            worker = self.workers.get(worker_id)
-            if worker is not None:
-                self.offer(worker)
+    def end_exits(self, app_id: str) -> None:
+        """Stop waiting for an application's killed executors. See `expect_exits`."""
+        del self._exiting[app_id]
+        self.deadlines.drop(("exits", app_id, 0))
+        self.release(*self.reservations.of(app_id, "freed capacity"))
 
     # --- indexes
 
-    def sync_capacity(self, worker: Worker, hold: bool = False) -> None:
-        """Update the capacity index after a worker's free resources or usability change.
-
-        If `hold` is true, do not offer freed capacity to waiting applications yet (see `expect_end`).
-        """
+    def sync_capacity(self, worker: Worker) -> None:
+        """Update the index of unreserved capacity after a worker's free resources, reservations or usability change."""
         if worker.id not in self.workers:
             return
-        before = self.capacity.free(worker.id)
-        reserved = self.claims.settle(worker) if worker.id in self.claims else None
         if not worker.usable:
             self.capacity.set(worker.id, -1, -1)
             return
-        cores, memory = worker.cores_free, worker.memory_free
-        had, amounts = self.capacity.amounts(worker.id), counted(worker.resources_free)
-        if reserved is not None and worker.id in self.claims:
-            cores, memory = max(0, cores - reserved.cores), max(0, memory - reserved.memory_mb)
-            claimed = {name for claim in self.claims.on(worker.id) for name, _ in claim.request.needs}
-            amounts = {name: amount for name, amount in amounts.items() if name not in claimed}
+        before, had = self.capacity.free(worker.id), self.capacity.amounts(worker.id)
+        cores, memory, amounts = worker.cores_free, worker.memory_free, counted(worker.resources_free)
+        for one in self.reservations.on(worker.id):
+            cores, memory = max(0, cores - one.request.cores), max(0, memory - one.request.memory_mb)
+            amounts.update((name, max(0, amounts.get(name, 0) - amount)) for name, amount in one.request.needs)
+            self.reservations.changed[worker.id] = None
         self.capacity.set(worker.id, cores, memory, amounts)
         if cores > before[0] or memory > before[1] or any(amount > had.get(name, 0) for name, amount in amounts.items()):
-            self.offer(worker, hold)
+            self.offer(worker)
 
-    def offer(self, worker: Worker, hold: bool = False) -> None:
+    def offer(self, worker: Worker) -> None:
         """Unblock the waiting work that fits on a worker, after the worker gains free capacity or its Spark versions change."""
         if not worker.usable:
             return
-        room = (worker.cores_free, worker.memory_free, worker.lines, self.capacity.amounts(worker.id))
-        self.driver_queue.wake(*room)
+        free = (*self.capacity.free(worker.id), worker.lines, self.capacity.amounts(worker.id))
+        self.driver_queue.wake(*free)
         self.driver_queue.wake_deferred()
-        if hold:
-            self._held[worker.id] = None
-            return
-        self.demands.wake(*room)
+        self.demands.wake(*free)
         for app_id, profile_id in list(self._postponed):
             if (worker.id, profile_id) not in self.applications[app_id].holds:
                 self.unpark(app_id, profile_id)
@@ -369,14 +374,22 @@ class ClusterState:
     def queue_demand(self, application: Application, profile_id: int, shape: Shape) -> None:
         """Queue an application's resource profile for more executors."""
         if (application.id, profile_id) not in self._postponed:
-            if self.policy.queues:
-                shape = request_of(shape, self.ledger.queue_of(application))
-            self.demands.add((application.id, profile_id), (application.number, profile_id), shape)
+            request = request_of(shape, self.ledger.queue_of(application))
+            self.demands.add((application.id, profile_id), self._order(application, profile_id), request)
+
+    def _order(self, application: Application, profile_id: int) -> Order:
+        """Return a resource profile's position in its queue. Drivers are between the applications without and with executors."""
+        if not self.policy.queues:
+            return (2, 0, application.number, profile_id)
+        fair = self.ledger.queues[self.ledger.queue_of(application)].order == "fair"
+        held = share(Size(application.cores_granted, application.memory_granted), self.ledger.total) if fair else 0
+        return (2 if application.cores_granted else 0, held, application.number, profile_id)
 
     def remove_demand(self, app_id: str, profile_id: int) -> None:
-        """Remove an application's resource profile from the scheduling queue."""
+        """Remove an application's resource profile from the scheduling queue, and release its reservations."""
         self._postponed.pop((app_id, profile_id), None)
         self.demands.remove((app_id, profile_id))
+        self.release(*(one for one in self.reservations.of(app_id) if one.profile_id == profile_id))
 
     def park(self, application: Application, profile_id: int, shape: Shape, until_s: float) -> None:
         """Postpone an application's request for executors of one resource profile.
@@ -386,7 +399,7 @@ class ClusterState:
         """
         nowhere = (shape[0], shape[1], NOWHERE)
         self._postponed[application.id, profile_id] = shape
-        self.demands.add((application.id, profile_id), (application.number, profile_id), nowhere)
+        self.demands.add((application.id, profile_id), self._order(application, profile_id), nowhere)
         self.demands.block(nowhere)
         self.deadlines.set(("application", application.id, profile_id), until_s)
 
@@ -407,23 +420,29 @@ class ClusterState:
         """Assign the driver to this worker."""
         driver.worker_id, driver.worker_address = worker.id, worker.address
         self.drivers_of.setdefault(worker.id, set()).add(driver.id)
-        self.ledger.add_driver(driver)
+        self.ledger.sync_driver(driver)
+
+    def set_lacking(self, driver: Driver, lacking: bool) -> None:
+        """Record whether a driver lacks executors. See Driver.lacks_executors."""
+        if driver.lacks_executors != lacking:
+            driver.lacks_executors = lacking
+            self.ledger.sync_driver(driver)
 
     def unassign(self, driver: Driver) -> None:
         """Remove the driver from its worker's set of drivers. `driver.worker_id` keeps its value."""
-        self.ledger.remove_driver(driver)
+        driver.executors, driver.lacks_executors = None, False
+        self.ledger.sync_driver(driver, assigned=False)
+        self.release(*self.reservations.of(driver.id))
         assigned = self.drivers_of.get(driver.worker_id)
         if assigned is not None:
             assigned.discard(driver.id)
             if not assigned:
                 del self.drivers_of[driver.worker_id]
 
-    def requirements(self, driver: Driver) -> Shape:
-        """Return a queued driver's requirements. They are a Request if queues or deadlock prevention apply to the driver."""
-        executor = executor_of(driver) if self.policy.deadlock_prevention else None
-        if executor is None and not self.policy.queues:
-            return driver.needs
-        return request_of(driver.needs, self.ledger.queue_of(driver), executor)
+    def requirements(self, driver: Driver) -> Request:
+        """Return a queued driver's requirements, with its first executor if deadlock prevention applies to the driver."""
+        queue = self.ledger.queue_of(driver)
+        return request_of(driver.needs, queue, executor_of(driver, queue) if self.policy.deadlock_prevention else None)
 
     def enqueue(self, driver: Driver, until_s: float | None = None) -> None:
         """Queue a driver in submission order, so a relaunched driver goes ahead of drivers that were submitted later.
@@ -431,10 +450,10 @@ class ClusterState:
         until_s: the earliest time (Now.boot_s) at which the driver may be scheduled.
         """
         if until_s is None:
-            self.driver_queue.add(driver.id, (driver.number, 0), self.requirements(driver))
+            self.driver_queue.add(driver.id, (1, driver.number), self.requirements(driver))
             return
         nowhere = (*driver.shape, NOWHERE)
-        self.driver_queue.add(driver.id, (driver.number, 0), nowhere)
+        self.driver_queue.add(driver.id, (1, driver.number), nowhere)
         self.driver_queue.block(nowhere)
         self.deadlines.set(("driver", driver.id, 0), until_s)
 
@@ -503,6 +522,9 @@ class ClusterState:
         """Move a completed application to the history. Drop its payload, which is needed only to launch executors."""
         del self.applications[application.id]
         self.ledger.sync_application(application)
+        if (driver := self.drivers.get(application.description.driver_id)) is not None:
+            driver.executors = None
+            self.set_lacking(driver, False)
         if self.application_at.get(application.description.address) == application.id:
             del self.application_at[application.description.address]
         application.ended_ms = now.wall_ms

@@ -207,7 +207,8 @@ class Policy:
     max_store_bytes: int = 64 * 1024 * 1024
     queues: tuple[Queue, ...] = ()
     preemption_grace_s: float = 30.0
-    deadlock_prevention: bool = True  # start a Spark driver only if capacity for one of its executors remains
+    deadlock_prevention: bool = True  # start a Spark driver only together with a reservation for its first executor
+    reservation_delay_s: float = 15.0  # how long a request waits before it reserves a worker, and preempts executors there
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,121 +1,123 @@
-"""Chooses the executors to preempt. The planner works on its own copy of the free capacity, and changes nothing in the cluster."""
+"""Finds the processes that must exit before a request fits on one worker. Nothing in the cluster changes."""
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Collection
+from dataclasses import dataclass
+from itertools import takewhile
+from operator import add, sub
 from typing import NamedTuple
 
-from .queues import QueueUsage, Size
-from .resources import Amounts, Request, covers
-from .values import ProcessRef
+from .entities import Executor, Worker
+from .queues import Size
+from .reservations import Rank, Reservation
+from .resources import Request
+from .state import ClusterState
+from .values import Now
+
+#: Cores, MiB, and the amount of each custom resource that the request needs.
+Vector = tuple[int, ...]
+#: The cost of a process is its cores multiplied by its age plus this time, so that plans with few and new processes are preferred.
+BASE_AGE_MS = 120_000
 
 
-class Candidate(NamedTuple):
-    """An executor of a preemptible queue."""
+class Plan(NamedTuple):
+    """A way to fit `request` on a worker. The plan with the lowest cost is the best. victims: the executors to preempt."""
 
-    ref: ProcessRef
-    queue: str
-    size: Size
-    amounts: Amounts  # custom resources
-    launched_ms: int
-
-
-@dataclass(slots=True, eq=False)
-class Site:
-    """A worker. free and amounts: its unclaimed capacity, including that of executors that are about to exit."""
-
+    cost: int
     worker_id: str
-    lines: Collection[str]
-    free: Size
-    amounts: Counter[str] = field(default_factory=Counter)
-    candidates: list[Candidate] = field(default_factory=list)
-
-
-class Placement(NamedTuple):
-    """A process that fits on a worker after `victims` have exited."""
-
-    site: Site
     request: Request
-    size: Size
-    victims: tuple[Candidate, ...]
+    victims: tuple[Executor, ...]
 
 
-class Planner:
-    """Places processes on workers by preempting executors, preferably the newest ones.
+class _Process(NamedTuple):
+    has_resource: bool  # Such a process is chosen first, because no other process can free the requested custom resource.
+    launched_ms: int
+    size: Vector
+    executor: Executor | None
+    queue: str
 
-    An executor is preempted only while its queue is above its guarantee. The last victim can take the queue below its guarantee. Otherwise
-    a queue with one large executor could never be reclaimed.
+
+@dataclass(frozen=True, slots=True)
+class Search:
+    """The search for one reservation of a driver or an application (`owner`). The newest processes are chosen first.
+
+    With the rank SECURED, these are executors of preemptible queues above their guarantee, and the last victim can take its queue below
+    the guarantee. With other ranks, they are processes that can finish while the request waits.
     """
 
-    def __init__(self, sites: Sequence[Site], lenders: Mapping[str, QueueUsage]) -> None:
-        for site in sites:
-            site.candidates.sort(key=lambda one: (one.launched_ms, one.ref.number), reverse=True)
-        self._sites = sorted(sites, key=lambda site: site.candidates[0].launched_ms if site.candidates else 0, reverse=True)
-        self._excess = {name: usage.used.minus(usage.guaranteed) for name, usage in lenders.items()}
-        self._taken: set[ProcessRef] = set()
+    cluster: ClusterState
+    owner: str
+    request: Request
+    rank: Rank
+    now: Now
+    most_cores: int = 0  # the request has no fixed size, and takes up to this many cores
+    taken: Collection[Executor] = ()  # executors that the caller is about to preempt
 
-    def sites(self, request: Request) -> Iterator[Site]:
-        """Yield the workers that have the request's Spark version, starting with those that need no preemption."""
-        matching = [site for site in self._sites if not request.line or request.line in site.lines]
-        return iter(sorted(matching, key=lambda site: not _fits(site, request, request.size, ())))
-
-    def place(self, site: Site, request: Request, most_cores: int = 0) -> Placement | None:
-        """Return the placement of one process on this worker, or None if preemption cannot free enough capacity.
-
-        most_cores: the process is an executor without a fixed size, and takes up to this many cores.
-        """
-        wanted = Size(max(request.cores, most_cores), request.memory_mb)
-        excess = dict(self._excess)
-        victims: list[Candidate] = []
-        # Executors that hold a requested custom resource come first, because no other executor can free that resource.
-        for one in sorted(site.candidates, key=lambda one: not any(name in one.amounts for name, _ in request.needs)):
-            if _fits(site, request, wanted, victims):
+    def plan(self, worker: Worker, made: Reservation | None = None) -> Plan | None:
+        """Return how the reservation gets its capacity on a worker, or None if it cannot. made: the reservation, if it exists already."""
+        request, secured = self.request, self.rank is Rank.SECURED
+        free, processes = self._inspect(worker)
+        for one in takewhile(lambda other: other is not made, self.cluster.reservations.on(worker.id)):
+            left = tuple(map(sub, free, self._vector(one.request)))
+            if one.rank <= self.rank:
+                free = left
+            elif one.rank is Rank.GUARANTEED and one.owner != self.owner:  # That reservation keeps the capacity that it has collected.
+                free = tuple(min(had, max(0, has)) for had, has in zip(free, left, strict=True))
+        needed = self._vector(request)
+        wanted, chosen, excess = (max(request.cores, self.most_cores), *needed[1:]), [], self._excess() if secured and processes else {}
+        for process in sorted(processes, key=lambda one: one[:2], reverse=True):
+            if min(map(sub, free, wanted)) >= 0:
                 break
-            if one.ref not in self._taken and max(excess[one.queue]) > 0:
-                excess[one.queue] = excess[one.queue].minus(one.size)
-                victims.append(one)
-        if not _fits(site, request, request.size, victims):
+            if secured:
+                if max(excess[process.queue]) <= 0:
+                    continue
+                excess[process.queue] = excess[process.queue].minus(Size(*process.size[:2]))
+            free = tuple(map(add, free, process.size))
+            chosen.append(process)
+        if min(map(sub, free, needed)) < 0:
             return None
-        size = Size(min(wanted.cores, site.free.cores + sum(one.size.cores for one in victims)), wanted.memory_mb)
-        for one in list(victims):
-            others = [other for other in victims if other is not one]
-            if _fits(site, request, size, others):
-                victims = others
-        return Placement(site, request, size, tuple(victims))
+        wanted = (min(free[0], wanted[0]), *wanted[1:])
+        for process in chosen[-2::-1]:  # A large process can make the smaller ones before it unnecessary.
+            if min(map(sub, without := tuple(map(sub, free, process.size)), wanted)) >= 0:
+                free = without
+                chosen.remove(process)
+        cost = sum(one.size[0] * (self.now.wall_ms - one.launched_ms + BASE_AGE_MS) for one in chosen)
+        return Plan(cost, worker.id, request._replace(cores=wanted[0]), tuple(one.executor for one in chosen if secured and one.executor))
 
-    def can_place(self, request: Request) -> bool:
-        """Return whether preemption can free enough capacity for one process on any worker."""
-        return any(self.place(site, request) is not None for site in self._sites if not request.line or request.line in site.lines)
+    def _vector(self, request: Request) -> Vector:
+        return (request.cores, request.memory_mb, *(dict(request.needs).get(name, 0) for name, _ in self.request.needs))
 
-    def commit(self, placement: Placement) -> None:
-        """Apply a placement to the planner's copy of the capacity."""
-        site = placement.site
-        site.free = site.free.minus(placement.size)
-        site.amounts.subtract(dict(placement.request.needs))
-        for one in placement.victims:
-            site.free = site.free.plus(one.size)
-            site.amounts.update(one.amounts)
-            self._excess[one.queue] = self._excess[one.queue].minus(one.size)
-            self._taken.add(one.ref)
+    def _excess(self) -> dict[str, Size]:
+        ledger = self.cluster.ledger
+        excess = {name: ledger.usage(name).excess for name in ledger.queues}
+        for executor in self.taken:
+            name = ledger.queue_of(self.cluster.applications[executor.app_id])
+            excess[name] = excess[name].minus(Size(executor.cores, executor.memory_mb))
+        return excess
 
-    def roll_back(self, placement: Placement) -> None:
-        """Reverse `commit`."""
-        site = placement.site
-        site.free = site.free.plus(placement.size)
-        site.amounts.update(dict(placement.request.needs))
-        for one in placement.victims:
-            site.free = site.free.minus(one.size)
-            site.amounts.subtract(one.amounts)
-            self._excess[one.queue] = self._excess[one.queue].plus(one.size)
-            self._taken.remove(one.ref)
-
-
-def _fits(site: Site, request: Request, size: Size, victims: Sequence[Candidate]) -> bool:
-    """Return whether `size` and the request's custom resources are free on the worker after `victims` have exited."""
-    free = site.free
-    for one in victims:
-        free = free.plus(one.size)
-    amounts = {name: site.amounts[name] + sum(one.amounts.get(name, 0) for one in victims) for name, _ in request.needs}
-    return free.covers(size) and covers(amounts, request.needs)
+    def _inspect(self, worker: Worker) -> tuple[Vector, list[_Process]]:
+        """Return a worker's capacity that is free or about to be free, and the processes whose capacity the reservation may count on."""
+        cluster, names, secured = self.cluster, [name for name, _ in self.request.needs], self.rank is Rank.SECURED
+        waiting, unused, processes = cluster.applications.get(self.owner), worker.resources_free, []
+        own = (self.owner, waiting.description.driver_id if waiting else "")
+        free: Vector = (worker.cores_free, worker.memory_free, *[len(unused.get(name, ())) for name in names])
+        for ref, shape in worker.occupied.items():
+            size: Vector = (*shape, *[len(worker.held.get(ref, {}).get(name, ())) for name in names]) if names else shape
+            if ref.kind == "driver":
+                # A Spark driver without executors may be waiting for the capacity that the reservation would hold. A new driver never
+                # counts on another Spark driver's exit, because both could then lack executors.
+                driver = None if secured or ref.owner in own else cluster.drivers.get(ref.owner)
+                if driver is not None and (driver.description.kind == "command" or (waiting and driver.executors)):
+                    processes.append(_Process(any(size[2:]), driver.launched_ms, size, None, ""))
+                continue
+            application = cluster.applications.get(ref.owner)
+            executor = application.executors.get(ref.number) if application else None
+            if application is None or executor is None or executor.preempted_for or executor in self.taken:
+                free = tuple(map(add, free, size))
+            elif ref.owner not in own:
+                name = cluster.ledger.queue_of(application)
+                # An unresponsive driver would miss the notification of a preemption, and would count the lost tasks as failures.
+                if not secured or (cluster.ledger.queues[name].preemptible and executor.counted and not application.silent):
+                    processes.append(_Process(any(size[2:]), executor.launched_ms, size, executor, name))
+        return free, processes

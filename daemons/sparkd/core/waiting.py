@@ -1,14 +1,15 @@
-"""Short read-only views for the web UI and the metrics: the state of each queue, and why a driver or an application waits."""
+"""Short read-only views for the web UI and the metrics: the queues, the reservations, and why a driver or an application waits."""
 
 from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
 
-from . import applications, deadlock, drivers, lending, queue_scheduling
-from .entities import Application, Driver
+from . import admission, applications, deadlock
+from .entities import Application, Driver, Worker
 from .queues import Size
-from .resources import Request, Shape, request_of
+from .reservations import Purpose, Rank, Reservation
+from .resources import Request, Shape, counted, covers, request_of
 from .scheduler import limit
 from .state import ClusterState
 from .states import DriverState, WorkerState
@@ -54,6 +55,33 @@ def queue_statuses(cluster: ClusterState) -> tuple[QueueStatus, ...]:
     return tuple(statuses)
 
 
+@dataclass(frozen=True, slots=True)
+class ReservationStatus:
+    """A reservation of a driver or an application (`owner`). waits_for completes the phrase "It waits for"."""
+
+    owner: str
+    owner_is_driver: bool
+    purpose: Purpose
+    queue: str
+    worker_id: str
+    size: Size
+    waits_for: str
+
+
+def reservation_status(cluster: ClusterState, one: Reservation) -> ReservationStatus:
+    """Describe a reservation."""
+    is_driver = one.owner in cluster.drivers
+    if one.rank is Rank.FREED:
+        waits_for = "the application's other executors to exit"
+    elif one.rank is not Rank.SECURED:
+        waits_for = "other processes to finish"
+    elif is_driver and one.owner not in cluster.driver_queue:
+        waits_for = "the application to request an executor"
+    else:
+        waits_for = "preempted executors to exit"
+    return ReservationStatus(one.owner, is_driver, one.purpose, one.request.queue, one.worker_id, one.request.size, waits_for)
+
+
 def reason(cluster: ClusterState, entity_id: str) -> str:
     """Return a short phrase that says why a driver is queued or an application lacks executors, or "" if it is not waiting."""
     driver = cluster.drivers.get(entity_id)
@@ -66,28 +94,45 @@ def reason(cluster: ClusterState, entity_id: str) -> str:
 def _driver_reason(cluster: ClusterState, driver: Driver) -> str:
     if cluster.placed_drivers >= limit(cluster.policy.max_drivers):
         return "spark.deploy.maxDrivers is reached"
-    shape = driver_request(cluster, driver)
-    found = _queue_reason(cluster, shape) or _capacity_reason(cluster, shape)
-    return found or ("No capacity would remain for an executor" if lacks_executor_capacity(cluster, shape) else "About to be scheduled")
+    request = driver_request(cluster, driver)
+    found = _limit_reason(cluster, request, True) or _reservation_reason(cluster, driver.id) or _capacity_reason(cluster, request)
+    return found or ("No capacity would remain for an executor" if lacks_executor_capacity(cluster, request) else "About to be scheduled")
 
 
 def driver_request(cluster: ClusterState, driver: Driver) -> Request:
-    """Return a queued driver's requirements together with its queue."""
-    shape = cluster.requirements(driver)
-    return shape if isinstance(shape, Request) else request_of(shape, cluster.ledger.queue_of(driver))
+    """Return a queued driver's requirements, with its first executor unless that executor has a reservation."""
+    return admission.unreserved(cluster, driver.id, cluster.requirements(driver))
 
 
-def lacks_executor_capacity(cluster: ClusterState, shape: Shape) -> bool:
-    """Return whether a driver fits on a worker, but deadlock prevention keeps it queued."""
-    return cluster.capacity.first(shape) >= 0 > drivers.choose_slot(cluster, shape)
+def lacks_executor_capacity(cluster: ClusterState, request: Request) -> bool:
+    """Return whether a driver fits on a worker, but its first executor would not."""
+    return cluster.capacity.first(request) >= 0 and admission.choose_slots(cluster, request) is None
 
 
-def _queue_reason(cluster: ClusterState, request: Request) -> str:
-    if not queue_scheduling.within_maximum(cluster, request):
-        return f"Queue {request.queue} would exceed its maximum"
-    if others := lending.denied_by(cluster, request):
-        return f"Free capacity is withheld for queue {others[0]}"
-    return "Waiting for preempted executors to exit" if cluster.claims.pending(request) else ""
+def _limit_reason(cluster: ClusterState, request: Request, driver: bool = False) -> str:
+    return {
+        "maximum": f"Queue {request.queue} would exceed its maximum",
+        "drivers": f"The drivers of queue {request.queue} have reached their limit",
+        "lacking": "Running jobs need executors first",
+        "": "",
+    }[admission.exceeded_limit(cluster, request, driver)]
+
+
+def _reservation_reason(cluster: ClusterState, owner: str) -> str:
+    held = [one for one in cluster.reservations.of(owner) if one.rank is not Rank.FREED]
+    return f"Waiting for {reservation_status(cluster, held[-1]).waits_for} on {held[-1].worker_id}" if held else ""
+
+
+def blocking_reservations(cluster: ClusterState, owner: str, request: Request) -> list[Reservation]:
+    """Return the reservations of others on the workers where a request would fit without them. Empty if it fits anywhere."""
+    if cluster.capacity.first(request) >= 0:
+        return []
+    found = [(one, cluster.workers.get(one.worker_id)) for one in cluster.reservations if one.owner != owner]
+    return [one for one, on in found if on and on.could_run(request) and _is_free(on, request)]
+
+
+def _is_free(worker: Worker, request: Request) -> bool:
+    return Size(worker.cores_free, worker.memory_free).covers(request.size) and covers(counted(worker.resources_free), request.needs)
 
 
 def _application_reason(cluster: ClusterState, application: Application) -> str:
@@ -99,7 +144,12 @@ def _application_reason(cluster: ClusterState, application: Application) -> str:
             return "Its executors failed at startup"
         if wanted.open:
             request = request_of(wanted.shape, cluster.ledger.queue_of(application))
-            return _queue_reason(cluster, request) or _capacity_reason(cluster, request) or "About to be scheduled"
+            return (
+                _limit_reason(cluster, request)
+                or _reservation_reason(cluster, application.id)
+                or _capacity_reason(cluster, request)
+                or "About to be scheduled"
+            )
         if not application.executors and wanted.executors_left > 0:
             return "Its core limit is smaller than one executor"
     return "" if application.executors else "No executors requested"
@@ -108,7 +158,11 @@ def _application_reason(cluster: ClusterState, application: Application) -> str:
 def _capacity_reason(cluster: ClusterState, shape: Shape) -> str:
     if OR in shape[2]:
         return "Detecting its Spark version"
-    return "" if cluster.capacity.first(shape) >= 0 else f"No worker has {shape[0]} core(s) and {shape[1]} MiB free"
+    return (
+        ""
+        if cluster.capacity.first(shape) >= 0
+        else f"No worker has {shape[0]} core(s) and {shape[1]} MiB free{' and unreserved' if cluster.reservations else ''}"
+    )
 
 
 def deadlocked_drivers(cluster: ClusterState) -> list[Driver]:

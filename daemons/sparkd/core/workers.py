@@ -83,7 +83,6 @@ def register(cluster: ClusterState, event: WorkerRegistered, now: Now) -> None:
     cluster.sync_capacity(worker)
     if versions_changed:
         cluster.offer(worker)
-    cluster.wake_held(now)
 
 
 def _validate(info: WorkerInfo) -> str:
@@ -139,7 +138,6 @@ def _apply_reports(cluster: ClusterState, worker: Worker, processes: tuple[Proce
         if process.ref in worker.occupied:
             running[process.ref] = wanted
         else:
-            cluster.mark_ended(process.ref, now)
             running.pop(process.ref, None)
     return running
 
@@ -154,8 +152,10 @@ def _apply_report(cluster: ClusterState, worker: Worker, process: ProcessReport,
         process = replace(process, message=message)
     if process.state in RUNNING_STATES[process.ref.kind]:
         worker.occupy(process.ref, *_size(cluster, process), _resources(cluster, worker, process))
-    else:
+    elif process.ref in worker.occupied:
+        freed = custom.Request(*worker.occupied[process.ref], needs=custom.needs_of(custom.counted(worker.held.get(process.ref, {}))))
         worker.release(process.ref)
+        cluster.exited(worker, process.ref, freed, now)
     if process.state not in KNOWN_STATES[process.ref.kind]:
         cluster.counters["refused_reports"] += 1
         cluster.note(
@@ -206,10 +206,7 @@ def changed(cluster: ClusterState, event: ProcessChanged, now: Now) -> None:
         cluster.effect(EndProcess(worker.id, process.ref, "no longer needed"))
     if process.seq:
         cluster.effect(AckJournal(worker.id, process.seq))
-    hold = process.ref not in worker.occupied and cluster.mark_ended(process.ref, now)
-    cluster.sync_capacity(worker, hold)
-    if not hold:
-        cluster.wake_held(now)
+    cluster.sync_capacity(worker)
 
 
 def _registered(cluster: ClusterState, worker_id: str) -> Worker | None:
@@ -245,7 +242,6 @@ def disconnected(cluster: ClusterState, event: WorkerDisconnected, now: Now) -> 
         return
     if worker.connected:
         worker.connected = False
-        cluster.cancel_expected_exits(worker)
         cluster.move_worker(worker, WorkerEvent.DISCONNECTED, now)
     if event.gone and not worker.journals and worker.state is WorkerState.UNKNOWN:
         _declare_dead(cluster, worker, WorkerEvent.GONE, f"worker {worker.id} has exited: its port is closed at {worker.address}", now)
@@ -255,7 +251,6 @@ def disconnected(cluster: ClusterState, event: WorkerDisconnected, now: Now) -> 
         start, end = cluster.last_pause
         paused_s = max(0.0, end - max(start, now.boot_s - cluster.policy.silence_timeout_s))
         cluster.deadlines.set(_silence_key(worker), now.boot_s + paused_s)
-    cluster.wake_held(now)
 
 
 def _silence_key(worker: Worker) -> tuple[str, str, int]:
@@ -335,7 +330,6 @@ def _unlisted_at(cluster: ClusterState, worker: Worker) -> float:
 
 def _declare_dead(cluster: ClusterState, worker: Worker, event: WorkerEvent, cause: str, now: Now) -> None:
     worker.connected = False
-    cluster.cancel_expected_exits(worker)
     cluster.move_worker(worker, event, now, cause)
     cluster.counters["lost_workers"] += 1
     _lose_drivers(cluster, worker, cause, now, ended=event is not WorkerEvent.TIMED_OUT and not worker.journals)

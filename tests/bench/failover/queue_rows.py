@@ -66,11 +66,12 @@ def passes(queues: int) -> tuple[float, float]:
 
 
 def preempting_cluster(directory: Path, home: Path, environ: dict[str, str]) -> LocalCluster:
-    """Return a cluster with four cores, a preemptible queue `default`, a queue `urgent` and no grace period."""
+    """Return a cluster with four cores, a preemptible queue `default`, a queue `urgent` and neither a delay nor a grace period."""
     properties = {
         "spark.sparkd.queue.default.preemptible": "true",
         "spark.sparkd.queue.urgent.guarantee": "50",
         "spark.sparkd.preemption.gracePeriod": "0s",
+        "spark.sparkd.reservation.delay": "0s",
     }
     environ = {**environ, "SPARK_HOME": str(home)}
     return LocalCluster(directory, masters=2, workers=2, zookeeper=1, cores=2, memory_mb=2048, properties=properties, environ=environ)

@@ -17,6 +17,7 @@ QUEUES = {
     "spark.sparkd.queue.default.preemptible": "true",
     "spark.sparkd.queue.urgent.guarantee": "50",
     "spark.sparkd.preemption.gracePeriod": "0s",
+    "spark.sparkd.reservation.delay": "1s",
 }
 #: A job with two tasks that run until the file `release` exists. Each task returns its attempt number.
 HELD_JOB = """

@@ -33,18 +33,18 @@ def explained(world: World, entity_id: str) -> str:
 @pytest.mark.parametrize(
     ("policy", "submission", "started"),
     [
-        ({}, {}, 3),
-        ({}, {"kind": "python"}, 3),
-        ({}, {"properties": {"spark.executor.cores": "2"}}, 2),
-        ({}, {"properties": {"spark.executor.memory": "7g"}}, 2),
+        ({}, {}, 2),
+        ({}, {"kind": "python"}, 2),
+        ({}, {"properties": {"spark.executor.cores": "2"}}, 1),
+        ({}, {"properties": {"spark.executor.memory": "7g"}}, 1),
         ({}, {"properties": {"spark.executor.cores": "64"}}, 1),
         ({}, {"properties": {"spark.master": "local[2]"}}, 4),
         ({}, {"kind": "command"}, 4),
         ({"deadlock_prevention": False}, {}, 4),
-        ({"queues": (Queue("default", 50, 75),)}, {}, 2),
+        ({"queues": (Queue("default", 50, 75),)}, {}, 1),
     ],
 )
-def test_drivers_start_while_capacity_for_an_executor_remains(policy: dict[str, Any], submission: dict[str, Any], started: int) -> None:
+def test_a_driver_starts_together_with_its_first_executor(policy: dict[str, Any], submission: dict[str, Any], started: int) -> None:
     world = four_cores(**policy)
     submit(world, 6, **submission)
     assert world.cluster.waiting_count == 6 - started
@@ -60,18 +60,18 @@ def test_the_executor_memory_is_read_as_spark_reads_it(text: str, memory_mb: int
 
 def test_a_waiting_driver_is_explained_and_starts_when_capacity_appears_elsewhere() -> None:
     world = four_cores()
-    last = submit(world, 2, cores=2)[-1]
+    last = submit(world, 2, properties={"spark.executor.cores": "2"})[-1]
     assert world.cluster.waiting_reason(last) == "No capacity would remain for an executor"
-    assert "no capacity would remain for an executor with 1 core(s) and 1024 MiB" in explained(world, last)
-    world.add_worker("w2", 1, 1024)
+    assert "no capacity would remain for an executor with 2 core(s) and 1024 MiB" in explained(world, last)
+    world.add_worker("w2", 2, 1024)
     assert world.driver(last).worker_id == "w1"
 
 
 def test_a_driver_avoids_the_only_worker_that_fits_its_executor() -> None:
     world = four_cores()
     world.add_worker("w2", 2, 8192)
-    ids = submit(world, 3, properties={"spark.executor.cores": "4"})
-    assert [world.driver(one).worker_id for one in ids] == ["w2", "w2", ""]
+    ids = submit(world, 2, properties={"spark.executor.cores": "4"})
+    assert [world.driver(one).worker_id for one in ids] == ["w2", ""]
 
 
 def test_a_driver_leaves_the_gpu_for_its_executor() -> None:
@@ -86,7 +86,7 @@ def test_a_supervised_driver_is_relaunched_into_the_last_free_core() -> None:
     lost = world.add_worker("w0", 1, 1024)
     (supervised,) = submit(world, supervise=True)
     world.add_worker("w1", 4, 8192)
-    submit(world, 4)
+    submit(world, 3, kind="command")
     world.disconnect(lost)
     world.pass_time(61)
     assert (world.driver(supervised).attempt, world.driver(supervised).worker_id) == (2, "w1")
@@ -97,12 +97,14 @@ def test_a_new_leader_applies_the_rule_to_the_stored_drivers() -> None:
     submit(world, 5)
     world.failover()
     world.connect(world.workers["w1"])
-    assert world.cluster.waiting_count == 2
+    assert world.cluster.waiting_count == 3 and [one.purpose for one in world.cluster.reservations()] == ["first executor"] * 2
 
 
 def test_a_deadlock_from_sizes_chosen_at_run_time_is_named() -> None:
     world = four_cores()
     *running, queued = submit(world, 4)
+    world.wait(lambda: world.cluster.waiting_count == 1)  # The first two reservations expire.
+    world.sync()
     apps = [world.register_app(an_app(cores=2, driver_id=driver_id)) for driver_id in running[:2]]
     assert "Deadlock" not in explained(world, apps[0]), "the third driver can still finish"
     world.register_app(an_app(cores=2, driver_id=running[2]))

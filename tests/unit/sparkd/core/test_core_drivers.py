@@ -717,13 +717,9 @@ def test_a_worker_that_cannot_start_drivers_is_excluded_and_retried() -> None:
     refuses(made, "w1", driver_id)
     made.settle()
     assert made.driver(driver_id).state == "RELAUNCHING" and "No space left" in made.driver(driver_id).message
-    due = made.cluster.next_deadline()
-    assert due is not None and made.time < due <= made.time + 5
-    made.time = due - 0.01
-    made.settle()
-    assert made.driver(driver_id).state == "RELAUNCHING"
-    made.time = due
-    made.settle()
+    due = made.time + 5
+    made.wait(lambda: made.driver(driver_id).worker_id)
+    assert made.time == due
     made.sync()
     assert made.driver(driver_id).state == "RUNNING" and made.driver(driver_id).attempt == 2
 

@@ -54,8 +54,8 @@ class Jvm:
             self.gone()
 
 
-def with_driver(**more: object) -> tuple[World, Jvm, str]:
-    world = World(Policy())
+def with_driver(policy: Policy | None = None, **more: object) -> tuple[World, Jvm, str]:
+    world = World(policy)
     jvm = Jvm(world)
     jvm.register()
     driver_id = world.submit(asked(2, 1024, kind="jvm", **more))  # type: ignore[arg-type]
@@ -129,7 +129,7 @@ def test_an_unreported_supervised_driver_is_relaunched_and_the_old_attempt_is_ki
 
 def test_a_launch_in_transit_is_not_treated_as_lost() -> None:
     """The worker built its report before the launch arrived on the same connection."""
-    world, jvm, driver_id = with_driver()
+    world, jvm, driver_id = with_driver(policy=Policy(deadlock_prevention=False))
     other = world.submit(asked(1, supervise=True, kind="jvm"))
     app = an_application(world, cores=1, max_cores=1)
     on_their_way = launched(world)
@@ -182,7 +182,7 @@ def test_the_processes_of_a_restarted_worker_are_treated_as_exited(supervise: bo
 
 
 def test_a_closed_port_marks_the_worker_dead_and_its_processes_exited() -> None:
-    world = World()
+    world = World(Policy(deadlock_prevention=False))
     jvm = Jvm(world)
     jvm.register()
     once, again = world.submit(asked(1, kind="jvm")), world.submit(asked(1, kind="jvm", supervise=True))

@@ -287,17 +287,18 @@ class Rough(RuleBasedStateMachine):
         cluster = self.world.cluster
         waiting = cluster.waiting_drivers()
         assert [driver.number for driver in waiting] == sorted(driver.number for driver in cluster.drivers.values() if driver.state.queued)
-        usable = [worker for worker in cluster.workers.values() if worker.usable]
+        reserved = {one.worker_id for one in cluster.reservations()}
+        assert {one.purpose for one in cluster.reservations()} <= {"freed capacity"}
+        usable = [worker for worker in cluster.workers.values() if worker.usable and worker.id not in reserved]
         for driver in waiting:
             assert not any(has_room(one, driver.shape, driver.description.resource_amounts) for one in usable), driver.id
-        held = cluster._state.held  # capacity that is held back until a group of executors has exited
         for app in cluster.waiting_applications():
             if cluster._state.is_parked(app.id, 0):  # A postponed demand must have a deadline.
                 assert cluster._state.deadlines.due(("application", app.id, 0)) is not None
                 continue
             profile = app.description.profile
             size = (profile.cores or 1, profile.memory_mb)
-            assert not any(has_room(one, size, profile.resource_amounts) for one in usable if one.id not in held), app.id
+            assert not any(has_room(one, size, profile.resource_amounts) for one in usable), app.id
 
     def teardown(self) -> None:
         """Check that every schedulable driver finishes exactly once after all workers return and all processes exit."""

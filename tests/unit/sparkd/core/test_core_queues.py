@@ -1,4 +1,4 @@
-"""Queues: membership, guarantees, maximums, lending, the order within a queue, and preemption."""
+"""Queues: membership, guarantees, maximums, lending, reservations, the order within a queue, and preemption."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ LENDER = Queue("batch", 50, preemptible=True)
 URGENT = Queue("urgent", 50)
 
 
-def cluster(*queues: Queue, workers: int = 2, cores: int = 4, grace_s: float = 10.0, **more: Any) -> World:
-    world = World(Policy(queues=queues, preemption_grace_s=grace_s))
+def cluster(*queues: Queue, workers: int = 2, cores: int = 4, grace_s: float = 10.0, delay_s: float = 0.0, **more: Any) -> World:
+    world = World(Policy(queues=queues, preemption_grace_s=grace_s, reservation_delay_s=delay_s))
     for number in range(workers):
         world.add_worker(f"w{number}", cores, cores * 1024, **more)
     return world
@@ -159,7 +159,7 @@ def test_unused_guarantees_are_lent_in_equal_parts() -> None:
 
 
 def test_freed_capacity_goes_to_the_queue_furthest_below_its_guarantee() -> None:
-    world = cluster(Queue("a", 50), Queue("b", 50))
+    world = cluster(Queue("a", 50), Queue("b", 50), delay_s=15)
     first = start(world, "a", initial_executors=3)
     borrower = start(world, "", initial_executors=5)
     world.handle(events.RequestExecutors(0, first, ((0, 8),)))
@@ -184,49 +184,75 @@ def test_small_borrowers_do_not_starve_a_larger_request_within_its_guarantee() -
     world = cluster(URGENT, Queue("default", 25), workers=1)
     small = [world.submit(asked()) for _ in range(8)]
     large = world.submit(asked(2, queue="urgent"))
-    world.sync()
+    run(world, 2)
     finish(world, small[0])
     assert started(world, small[4], large) == [False, False]
-    assert "withheld for a waiting request of queue urgent" in explained(world, small[4])
+    assert f"is reserved: 2 core(s) and 512 MiB on w0 for {large} (driver)." in explained(world, small[4])
+    assert world.cluster.waiting_reason(large) == "Waiting for other processes to finish on w0"
     finish(world, small[1])
     assert started(world, small[4], large) == [False, True]
     finish(world, small[2])
     assert started(world, small[4]) == [True]
 
 
-def test_withheld_capacity_is_lent_again_when_the_request_is_withdrawn() -> None:
+def test_reserved_capacity_is_lent_again_when_the_request_is_withdrawn() -> None:
     world = cluster(URGENT, Queue("default", 25), workers=1)
     world.submit(asked(3))
-    large, small = world.submit(asked(2, queue="urgent")), world.submit(asked())
+    large = world.submit(asked(2, queue="urgent"))
+    run(world, 2)
+    small = world.submit(asked())
     run(world, 5)
     assert started(world, small) == [False]
     world.handle(events.KillDriver(0, large))
-    run(world, 1)
     assert started(world, small) == [True]
 
 
-def test_only_the_unused_guarantee_is_withheld() -> None:
-    world = cluster(Queue("urgent", 25), Queue("default", 0), workers=4)
+def test_a_request_within_its_guarantee_goes_before_the_reservation_of_a_borrower() -> None:
+    world = cluster(URGENT, Queue("default", 25), workers=1)
+    world.submit(asked())
+    borrower = world.submit(asked(4))
+    run(world, 2)
+    assert [one.owner for one in world.cluster.reservations()] == [borrower]
+    urgent = world.submit(asked(2, queue="urgent"))
+    run(world, 2)
+    assert started(world, urgent) == [True]
+
+
+def test_a_reservation_holds_only_its_own_size() -> None:
+    world = cluster(Queue("urgent", 100), Queue("default", 0), workers=4)
     for _ in range(4):
         world.submit(asked())
     world.submit(asked(4, queue="urgent"))
-    assert cores_of(world, start(world, "")) == [16 - 4 - 4]
+    run(world, 2)
+    assert cores_of(world, start(world, "")) == [3 * 3]
 
 
-def test_nothing_is_withheld_for_a_request_that_no_worker_could_run() -> None:
+def test_a_reservation_moves_away_from_a_process_that_does_not_finish() -> None:
+    world = cluster(Queue("urgent", 100))
+    world.submit(asked())
+    borrowers = [world.submit(asked(4)) for _ in range(60)]
+    large = world.submit(asked(4, queue="urgent"))
+    run(world, 2)
+    assert [one.worker_id for one in world.cluster.reservations() if one.owner == large] == ["w0"]
+    while started(world, large) == [False]:
+        run(world, 60)
+        finish(world, borrowers.pop(0))
+    assert world.driver(large).worker_id == "w1"
+
+
+def test_nothing_is_reserved_for_a_request_that_no_worker_could_run() -> None:
     world = cluster(Queue("urgent", 100))
     world.submit(asked(5, queue="urgent"))
+    run(world, 2)
     assert cores_of(world, start(world, "")) == [8]
 
 
-def test_withheld_capacity_does_not_keep_a_running_driver_from_its_first_executor() -> None:
+def test_a_reservation_does_not_keep_a_running_driver_from_its_first_executor() -> None:
     world = cluster(Queue("urgent", 100), workers=1)
     driver_id = world.submit(asked(kind="jvm"))
     world.submit(asked(4, queue="urgent"))
-    earlier = start(world, "")
-    app_id = start(world, "", driver_id=driver_id)
-    run(world, 2)
-    assert cores_of(world, earlier, app_id) == [1, 1]
+    run(world, 120)
+    assert cores_of(world, start(world, "", driver_id=driver_id)) == [3]
 
 
 def test_a_deadlock_caused_by_the_maximum_names_the_queue() -> None:
@@ -243,7 +269,7 @@ def test_a_driver_whose_executor_fits_no_worker_is_explained() -> None:
     assert "No worker is large enough for its executor" in explained(world, driver_id)
 
 
-@pytest.mark.parametrize(("order", "expected"), [("fifo", [2, 10, 0]), ("fair", [2, 5, 5])])
+@pytest.mark.parametrize(("order", "expected"), [("fifo", [2, 9, 1]), ("fair", [2, 5, 5])])
 def test_the_order_within_a_queue(order: Any, expected: list[int]) -> None:
     world = cluster(Queue("default", 100, order=order), workers=0)
     ids = [start(world, "", max_cores=most) for most in (2, None, None)]
@@ -257,7 +283,9 @@ def test_the_order_within_a_queue(order: Any, expected: list[int]) -> None:
 def test_executors_are_decommissioned_and_killed_after_the_grace_period() -> None:
     world = cluster(LENDER, URGENT)
     batch, urgent = start(world, "batch"), start(world, "urgent", max_cores=1)
-    assert world.cluster.waiting_reason(urgent) == "Waiting for preempted executors to exit"
+    run(world, 1)
+    assert world.cluster.waiting_reason(urgent) == "Waiting for preempted executors to exit on w0"
+    assert f"on w0 for {urgent} (executor). 1 of its executors are preempted." in explained(world, "w0")
     assert "with 7 executor(s) and 7 core(s), not counting 1 decommissioned executor(s)." in explained(world, batch)
     assert "1 of its executors are preempted for queue urgent" in explained(world, batch)
     run(world, 9)
@@ -276,12 +304,14 @@ def test_only_executors_above_the_guarantee_of_a_preemptible_queue_are_preempted
     assert cores_of(world, *ids) == [3, 2, 3]
 
 
-def test_drivers_are_never_preempted() -> None:
-    world = cluster(LENDER, URGENT)
-    drivers = [world.submit(asked(queue="batch")) for _ in range(8)]
+@pytest.mark.parametrize(("guarantee", "cores", "running"), [(50, 1, 10), (0, 1, 4), (0, 6, 1)])
+def test_drivers_are_never_preempted_so_a_preemptible_queue_gets_only_some(guarantee: int, cores: int, running: int) -> None:
+    world = cluster(Queue("batch", guarantee, preemptible=True), URGENT, cores=10)
+    drivers = [world.submit(asked(cores, queue="batch")) for _ in range(20)]
     urgent = start(world, "urgent")
     run(world, 30)
-    assert cores_of(world, urgent) == [0] and all(world.driver(one).state == "RUNNING" for one in drivers)
+    assert sum(started(world, *drivers)) == running and cores_of(world, urgent) == [20 - running * cores]
+    assert "the drivers of the preemptible queue batch may hold at most" in explained(world, drivers[-1])
 
 
 @pytest.mark.parametrize(("executor_cores", "expected"), [(None, [4, 4]), (8, [0, 8])])
@@ -295,6 +325,7 @@ def test_one_executor_that_holds_the_whole_cluster_is_preempted_once(executor_co
 def test_capacity_is_reserved_until_all_victims_of_a_large_executor_have_exited() -> None:
     world = cluster(LENDER, URGENT)
     batch, urgent = start(world, "batch"), start(world, "urgent", 4)
+    run(world, 1)
     victims = [one for one in world.cluster.applications[batch].executors.values() if one.preempted_for]
     assert len(victims) == 4 and len({one.worker_id for one in victims}) == 1
     for victim in victims:
@@ -323,27 +354,27 @@ def test_the_holder_of_a_requested_gpu_is_preempted() -> None:
 @pytest.mark.parametrize("batch_cores", [8, 7], ids=["full cluster", "only the driver fits"])
 def test_a_cluster_mode_job_gets_its_driver_and_its_executor_by_preemption(batch_cores: int) -> None:
     world = cluster(LENDER, URGENT)
-    world.submit(asked(kind="jvm", queue="batch"))
-    start(world, "batch", max_cores=batch_cores - 1)
+    start(world, "batch", max_cores=batch_cores - 1, driver_id=world.submit(asked(kind="jvm", queue="batch")))
     driver_id = world.submit(asked(kind="jvm", queue="urgent"))
     run(world, 12)
     assert world.driver(driver_id).state == "RUNNING"
     app_id = start(world, "", max_cores=1, driver_id=driver_id)
-    run(world, 12)
     assert cores_of(world, app_id) == [1] and world.cluster.counters["preempted_executors"] == batch_cores - 6
 
 
 def test_a_new_leader_finishes_a_preemption_without_choosing_more_victims() -> None:
-    world = cluster(LENDER, URGENT)
-    ids = [start(world, "batch"), start(world, "urgent", max_cores=2)]
+    world = cluster(LENDER, URGENT, delay_s=15)
+    ids = [start(world, "batch"), start(world, "urgent", 2, max_cores=2)]
+    run(world, 17)
     fail_over(world)
-    run(world, 30)
+    run(world, 60)
     assert cores_of(world, *ids) == [6, 2] and not world.cluster.counters["preempted_executors"]
 
 
 def test_a_preempted_executor_is_not_killed_before_its_driver_responds_to_a_new_leader() -> None:
     world = cluster(LENDER, URGENT)
     batch, _ = start(world, "batch"), start(world, "urgent", max_cores=1)
+    run(world, 1)
     world.failover()
     for worker in world.workers.values():
         world.connect(worker)

@@ -9,7 +9,7 @@ from sparkd.core import events
 from sparkd.core.applications import LASTING_S
 from sparkd.core.effects import EndProcess
 from sparkd.core.entities import Application
-from sparkd.core.state import ENDING_S
+from sparkd.core.reservations import ENDING_S
 from sparkd.core.values import Policy, ProcessRef, ProcessReport, ResourceProfile
 
 
@@ -275,32 +275,32 @@ def test_the_waiting_application_is_spread_over_all_freed_capacity() -> None:
     assert places(world, second) == [("w1", 1), ("w2", 1)]
 
 
-def test_an_executor_that_does_not_exit_delays_scheduling_only_briefly() -> None:
+@pytest.mark.parametrize("disconnects", [False, True])
+def test_an_executor_that_does_not_exit_delays_scheduling_only_briefly(disconnects: bool) -> None:
+    world, _, second = ending()
+    due = world.time + ENDING_S
+    end_on(world, "w1")
+    if disconnects:
+        world.disconnect(world.workers["w2"])
+    world.wait(lambda: places(world, second))
+    assert world.time == due and places(world, second) == [("w1", 1), ("w1", 1)]
+
+
+def test_later_requests_do_not_take_the_freed_capacity_first() -> None:
     world, _, second = ending()
     end_on(world, "w1")
-    due = world.cluster.next_deadline()
-    assert due == world.time + ENDING_S
-    world.time = due
-    world.settle()
-    assert places(world, second) == [("w1", 1), ("w1", 1)]
-    end_on(world, "w2")
-    assert world.cluster.next_deadline() != due
-
-
-def test_an_executor_on_a_disconnected_worker_does_not_delay_scheduling() -> None:
-    world, _, second = ending()
-    end_on(world, "w1")
-    world.disconnect(world.workers["w2"])
-    assert places(world, second) == [("w1", 1), ("w1", 1)]
-
-
-def test_drivers_and_new_applications_are_not_delayed_and_keep_fifo_order() -> None:
-    world, _, second = ending(3)
-    end_on(world, "w1")
-    driver_id = world.submit()
-    assert world.driver(driver_id).worker_id == "w1" and places(world, second) == []
     third = world.register_app(an_app("third", cores=1, memory_mb=256))
-    assert places(world, second) == [("w1", 1), ("w1", 1)] and places(world, third) == [("w1", 1)]
+    assert places(world, third) == []
+    end_on(world, "w2")
+    assert places(world, second) == [("w1", 1), ("w2", 1)] and len(places(world, third)) == 6
+
+
+def test_freed_capacity_is_not_held_if_no_application_waits() -> None:
+    world, _, second = ending()
+    world.handle(events.UnregisterApplication(second))
+    driver_id = world.submit()
+    end_on(world, "w1")
+    assert world.driver(driver_id).worker_id == "w1"
 
 
 def test_successive_releases_do_not_delay_scheduling_forever() -> None:

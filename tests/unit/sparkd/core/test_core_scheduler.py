@@ -198,7 +198,7 @@ def test_a_queue_that_fits_nowhere_causes_no_searches(monkeypatch: pytest.Monkey
     world.add_worker("w2", cores=4)
     assert looked == []  # The freed capacity fits no queued driver.
     world.add_worker("w3", cores=8)
-    assert looked == [(8, 512, "sparkd"), (8, 512, "sparkd")]
+    assert [shape[:3] for shape in looked] == [(8, 512, "sparkd")]
 
 
 # --- drivers on workers
