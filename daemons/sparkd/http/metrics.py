@@ -186,6 +186,10 @@ class MasterCollector(Collector):
         yield _gauge(PREFIX + "cores_used", "Cores in use on ALIVE workers.", counts.cores_used)
         yield _gauge(PREFIX + "memory_bytes", "Memory of ALIVE workers.", counts.memory_mb << 20)
         yield _gauge(PREFIX + "memory_used_bytes", "Memory in use on ALIVE workers.", counts.memory_used_mb << 20)
+        reserved = [one.size for one in cluster.reservations()] if cluster is not None else []
+        yield _gauge(PREFIX + "reservations", "Reservations for drivers and executors that have not started yet.", len(reserved))
+        yield _gauge(PREFIX + "cores_reserved", "Cores of all reservations.", sum(size.cores for size in reserved))
+        yield _gauge(PREFIX + "memory_reserved_bytes", "Memory of all reservations.", sum(size.memory_mb for size in reserved) << 20)
         waiting, unanswered = cluster.unconfirmed() if cluster is not None else (0, 0)
         yield _gauge(PREFIX + "recovery_unconfirmed_workers", "Workers that have not reported to this leader yet.", waiting)
         yield _gauge(

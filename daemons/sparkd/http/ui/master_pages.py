@@ -214,6 +214,7 @@ class MasterPages:
                 "view": view,
                 "totals": ui_views.totals(view),
                 "queues": cluster.queues(),
+                "reservations": page(cluster.reservations(), "reservations", ui_views.HISTORY_ROWS),
                 "workers": page(found.workers, "workers"),
                 "queue": (yield from view.driver_row_steps(queue, budget)),
                 "why": why,

@@ -12,7 +12,7 @@ from ui_world import World, shared_world
 
 from sparkd.core import events
 from sparkd.core.states import MasterStatus
-from sparkd.core.values import Policy, Queue
+from sparkd.core.values import DriverDescription, Policy, Queue
 from sparkd.http.ui import views as ui_views
 
 MARKUP = "<img src=x>"
@@ -161,6 +161,18 @@ def test_crash_loop_mark_expires_without_a_cluster_event() -> None:
     world.restart(world.submit("x", supervise=True), 4)
     assert "crash loop" not in page(world)
     assert gauges(world)["sparkd_drivers_crash_looping", ""] == 0
+
+
+def test_reservations_are_listed_and_counted() -> None:
+    world = World()
+    world.worker("spark84")
+    assert "Reservations" not in page(world) and gauges(world)["sparkd_core_preempted_executors_total", ""] == 0
+    world.handle(events.SubmitDriver(0, DriverDescription("jvm", properties={"spark.executor.cores": "2"})))
+    (driver_id,), (worker_id,) = world.cluster.drivers, world.cluster.workers
+    assert row(page(world), "reservation-1") == f"{driver_id} first executor {worker_id} 2 1 GiB the application to request an executor"
+    assert f"2 core(s) and 1024 MiB are reserved on {worker_id}" in visible(page(world, f"/driver/?driverId={driver_id}"))
+    found = gauges(world)
+    assert [found[f"sparkd_{name}", ""] for name in ("reservations", "cores_reserved", "memory_reserved_bytes")] == [1, 2, 1 << 30]
 
 
 def test_queue_metrics_and_json() -> None:
