@@ -3,10 +3,10 @@ DOCUMENTATION:
   name: queue_options
   short_description: Translate the queues to properties of a sparkd master
   description:
-    - Translate the queues, the preemption grace period and the deadlock prevention switch to properties of a sparkd master.
+    - Translate the queues and the other scheduling variables to properties of a sparkd master.
     - This filter is internal to the collection's roles.
   author: spark-ha contributors (!UNKNOWN)
-  positional: grace_s, deadlock_prevention
+  positional: grace_s, deadlock_prevention, delay_s
   options:
     _input:
       description: The settings of each queue, by name.
@@ -17,9 +17,13 @@ DOCUMENTATION:
       type: int
       default: 30
     deadlock_prevention:
-      description: Whether a Spark driver starts only if capacity for an executor remains.
+      description: Whether a Spark driver starts only together with a reservation for its first executor.
       type: bool
       default: true
+    delay_s:
+      description: Seconds for which a request waits before it reserves a worker.
+      type: int
+      default: 15
 
 EXAMPLES: |
   value: "{{ {'etl': {'guarantee': 60}} | spark_ha.standalone.queue_options(30, true) }}"

@@ -26,14 +26,14 @@ def policy_of(options: str) -> Policy:
 
 def test_the_master_reads_the_queues_of_the_inventory() -> None:
     assert not problems({"spark_queues": QUEUES, "spark_daemons": "sparkd"})
-    policy = policy_of(java_options(queue_options(QUEUES, 0, False)))
+    policy = policy_of(java_options(queue_options(QUEUES, 0, False, 5)))
     assert policy.queues == (Queue("2024"), Queue("ad-hoc"), Queue("default", 37.5, 100, "fair", True), Queue("etl", 62.5, 80))
-    assert (policy.preemption_grace_s, policy.deadlock_prevention) == (0, False)
+    assert (policy.preemption_grace_s, policy.deadlock_prevention, policy.reservation_delay_s) == (0, False, 5)
 
 
 def test_the_defaults_add_no_options_and_equal_those_of_the_master() -> None:
     policy = policy_of("")
-    assert not queue_options({}, policy.preemption_grace_s, policy.deadlock_prevention) and not policy.queues
+    assert not queue_options({}, policy.preemption_grace_s, policy.deadlock_prevention, policy.reservation_delay_s) and not policy.queues
 
 
 @pytest.mark.parametrize(
@@ -60,8 +60,9 @@ def test_queues_with_the_apache_daemons_cause_a_warning() -> None:
     assert found.warning and "no queues" in found.problem
 
 
-def test_a_negative_grace_period_is_rejected() -> None:
-    assert one(problems({"spark_preemption_grace_s": -1})).variable == "spark_preemption_grace_s"
+@pytest.mark.parametrize("name", ["spark_preemption_grace_s", "spark_reservation_delay_s"])
+def test_a_negative_time_is_rejected(name: str) -> None:
+    assert one(problems({name: -1})).variable == name
 
 
 def test_a_master_does_not_start_with_a_misspelled_setting() -> None:

@@ -11,6 +11,7 @@ all:
     spark_queues:
       etl: {guarantee: 50}
       default: {guarantee: 50, preemptible: true}
+    spark_reservation_delay_s: 1
     spark_preemption_grace_s: 0
     # This is the controller's address in the lab's network.
     spark_connect_balancer: 192.168.89.1

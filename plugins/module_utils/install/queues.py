@@ -12,6 +12,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.
     NAME,
     NAME_RULE,
     PREFIX,
+    RESERVATION_DELAY,
     SETTINGS,
     parse_queues,
 )
@@ -21,7 +22,10 @@ DEFAULTS = Policy()
 
 
 def queue_options(
-    queues: Mapping[str, Any], grace_s: float = DEFAULTS.preemption_grace_s, deadlock_prevention: bool = True
+    queues: Mapping[str, Any],
+    grace_s: float = DEFAULTS.preemption_grace_s,
+    deadlock_prevention: bool = True,
+    delay_s: float = DEFAULTS.reservation_delay_s,
 ) -> dict[str, str]:
     """Return the master's properties. Default values are omitted, so that the unit of a cluster without queues does not change."""
     options: dict[str, str] = {}
@@ -33,6 +37,8 @@ def queue_options(
             options[f"{PREFIX}{name}.{setting}"] = str(value).strip() if flag is None else str(flag).lower()
     if grace_s != DEFAULTS.preemption_grace_s:
         options[GRACE_PERIOD] = f"{grace_s:.0f}s"
+    if delay_s != DEFAULTS.reservation_delay_s:
+        options[RESERVATION_DELAY] = f"{delay_s:.0f}s"
     if not deadlock_prevention:
         options[DEADLOCK_PREVENTION] = "false"
     return dict(sorted(options.items()))

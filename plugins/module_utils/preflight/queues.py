@@ -1,4 +1,4 @@
-"""Preflight rules for spark_queues and spark_preemption_grace_s. No I/O."""
+"""Preflight rules for spark_queues and the scheduler's timeouts. No I/O."""
 
 from __future__ import annotations
 
@@ -24,6 +24,7 @@ def check(inventory: Inventory) -> Iterator[Problem]:
         if queues and (apache := tuple(host for host in hosts if inventory.get(host, "spark_daemons") == "apache")):
             fix = "set spark_daemons: sparkd, or remove spark_queues."
             yield Problem(apache, "spark_queues", shown, "The Apache daemons have no queues.", fix, warning=True)
-    for value, hosts in inventory.by_value("spark_preemption_grace_s", masters):
-        if (as_int(value) or 0) < 0:
-            yield Problem(hosts, "spark_preemption_grace_s", show("", value), "The grace period is negative.", "set it to 0 or more.")
+    for name, what in (("spark_preemption_grace_s", "grace period"), ("spark_reservation_delay_s", "delay")):
+        for value, hosts in inventory.by_value(name, masters):
+            if (as_int(value) or 0) < 0:
+                yield Problem(hosts, name, show("", value), f"The {what} is negative.", "set it to 0 or more.")

@@ -60,9 +60,11 @@ spark_default_cores: 0
 
 # Queues by name (sparkd only), such as {etl: {guarantee: 60}, adhoc: {guarantee: 20, maximum: 80, order: fair, preemptible: true}}.
 spark_queues: {}
+# Seconds for which a request waits before it reserves a worker and may preempt executors there (sparkd only).
+spark_reservation_delay_s: 15
 # Seconds for which a preempted executor may finish its running tasks.
 spark_preemption_grace_s: 30
-# Start a Spark driver only if capacity for one of its executors remains (sparkd only).
+# Start a Spark driver only together with a reservation for its first executor (sparkd only).
 spark_deadlock_prevention: true
 
 # The name by which peers reach this host, and its IP address. An empty cluster_ip means ansible_host if that is an IP address, and

@@ -109,12 +109,16 @@ argument_specs:
           guarantee defaults to the rest of the cluster. A change restarts only the masters.
         type: dict
         default: {}
+      spark_reservation_delay_s:
+        description: Seconds for which a request waits before it reserves a worker and may preempt executors there (sparkd only).
+        type: int
+        default: 15
       spark_preemption_grace_s:
         description: Seconds for which a preempted executor may finish its running tasks before it is killed.
         type: int
         default: 30
       spark_deadlock_prevention:
-        description: Start a cluster-mode Spark driver only if capacity for one of its executors remains (sparkd only).
+        description: Start a cluster-mode Spark driver only together with a reservation for its first executor (sparkd only).
         type: bool
         default: true
       cluster_address:

@@ -53,7 +53,8 @@ cluster_master_options: >-
   {{ ({'spark.deploy.defaultCores': cluster_option.spark_default_cores} if cluster_option.spark_default_cores > 0 else {})
      | combine({'spark.master.ui.historyServerUrl': cluster_history_url} if cluster_history else {})
      | combine(cluster_option.spark_queues
-               | spark_ha.standalone.queue_options(cluster_option.spark_preemption_grace_s, cluster_option.spark_deadlock_prevention)
+               | spark_ha.standalone.queue_options(cluster_option.spark_preemption_grace_s, cluster_option.spark_deadlock_prevention,
+                                                   cluster_option.spark_reservation_delay_s)
                if spark_daemons == 'sparkd' else {}) }}
 
 # Application properties that migrate blocks off a decommissioned worker and stop its executors when their tasks finish. By default, Spark

@@ -112,6 +112,7 @@ cluster_option:
   spark_queues: "{{ spark_queues | spark_ha.standalone.typed('dict', 'spark_queues') }}"
   spark_recovery_shared: "{{ spark_recovery_shared | spark_ha.standalone.typed('bool', 'spark_recovery_shared') }}"
   spark_recovery_timeout_s: "{{ spark_recovery_timeout_s | spark_ha.standalone.typed('int', 'spark_recovery_timeout_s') }}"
+  spark_reservation_delay_s: "{{ spark_reservation_delay_s | spark_ha.standalone.typed('int', 'spark_reservation_delay_s') }}"
   spark_rest_enabled: "{{ spark_rest_enabled | spark_ha.standalone.typed('bool', 'spark_rest_enabled') }}"
   spark_rest_filters: "{{ spark_rest_filters | spark_ha.standalone.typed('dict', 'spark_rest_filters') }}"
   spark_rest_port: "{{ spark_rest_port | spark_ha.standalone.typed('int', 'spark_rest_port') }}"
