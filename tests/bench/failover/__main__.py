@@ -3,6 +3,7 @@
     python tests/bench/failover [--only WORD] [--runs 20] [--apache-runs 3] [--no-apache] [--out FILE]
 
 Exits with code 1 if a threshold is missed. The benchmark starts real ZooKeeper servers and masters, and stops them by PID.
+The rows of `--only workload` are simulated, and need neither Spark nor ZooKeeper.
 """
 
 from __future__ import annotations
@@ -20,7 +21,8 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent.parent
-for folder in (*(ROOT / "tests" / name for name in ("", "integration", "integration/sparkd", "unit/sparkd")), ROOT / "daemons", HERE):
+TEST_FOLDERS = ("", "integration", "integration/sparkd", "simulation", "unit/sparkd")
+for folder in (*(ROOT / "tests" / name for name in TEST_FOLDERS), ROOT / "daemons", HERE):
     sys.path.insert(0, str(folder))
 
 import apache_rows
@@ -30,11 +32,14 @@ import queue_rows
 import scale
 import security_rows
 import sparkd_rows
+import workload_rows
 from apache import Apache
 from ensemble import Ensemble, find_jars
 from masters import find_spark
 from spark_apps_world import Application, spark_home, until
 from table import Row, text
+from workload_jobs import DRIVER_BURSTS, LOADS
+from workload_metrics import MAX_BURST_S, MAX_RATIOS
 
 from sparkd.up import LocalCluster
 
@@ -59,11 +64,13 @@ class Bench:
         self.beside_runs = 2 * max(1, runs // 4)
         self.rows: dict[str, Row] = {}
 
+    def selects(self, key: str) -> bool:
+        """Return whether --only includes this key."""
+        return any(word in key for word in self.only.split(","))
+
     def row(self, key: str, name: str, **more: Any) -> Row | None:
         """Return the row for this key, or None if --only excludes it."""
-        if self.only and not any(word in key for word in self.only.split(",")):
-            return None
-        return self.rows.setdefault(key, Row(name, **more))
+        return self.rows.setdefault(key, Row(name, **more)) if self.selects(key) else None
 
     def measure(self, row: Row | None, who: str, runs: int, once: Callable[[], float]) -> None:
         """Measure `runs` times. If a run fails, record the error in the row and stop."""
@@ -327,6 +334,38 @@ def run_secure_submissions(bench: Bench, rows: dict[str, Row | None], scratch: P
         bench.measure(rows["secure-64"], "sparkd", 3, lambda: ratio(64))
 
 
+def run_workloads(bench: Bench) -> str:
+    """Add the rows of the simulated workloads, and return a table of all their metrics, or "" if --only excludes them."""
+    comparisons = {}
+    for variant in DRIVER_BURSTS:
+        name = f"300 cluster-mode jobs at once, {variant} executors"
+        if row := bench.row(f"workload-drivers-{variant}", name, max_bound=MAX_BURST_S[variant], note="virtual time"):
+            comparisons[f"300 drivers, {variant}"] = found = workload_rows.compare_driver_burst(variant)
+            row.sparkd.append(found.sparkd.duration_s)
+            say(f"  {row.name}: sparkd {found.sparkd.duration_s:.0f} s, reference {found.reference.duration_s:.0f} s")
+    for name in LOADS:
+        if bench.selects(f"workload-{name}"):
+            comparisons[name] = found = workload_rows.compare_shared_cluster(name)
+            say(f"  {name} workload: {found.sparkd.unfinished} jobs unfinished")
+            for metric, limit in MAX_RATIOS.get(name, {}).items():
+                title = f"{name} workload: {workload_rows.TITLES[metric]}, relative to the reference policy"
+                bench.rows[f"workload-{name}-{metric}"] = Row(title, "times", sparkd=[found.ratio(metric)], max_bound=limit)
+    return workload_rows.text(comparisons) if comparisons else ""
+
+
+def run_longest_events(bench: Bench) -> None:
+    """Add the rows of the longest scheduling event. A long event can cost the leader its lease."""
+    for key, workers, limit_ms in (("workload-event-1k", 1_000, 100), ("workload-event-10k", 10_000, None)):
+        name = f"longest event with {workers:,} workers and {workload_rows.WAITING_APPLICATIONS} applications that preempt"
+        if row := bench.row(key, name, unit="ms", max_bound=limit_ms, note="CPU time of the core only"):
+            filling_s, longest_s, not_started = workload_rows.longest_events(workers)
+            row.sparkd.append(longest_s * 1000)
+            bench.rows[f"{key}-filling"] = Row("- while the empty cluster fills", "ms", sparkd=[filling_s * 1000])
+            if not_started:
+                row.failed = f"sparkd: {not_started} jobs did not start within {workload_rows.OBSERVED_S} s"
+            say(f"  {row.name}: sparkd {longest_s * 1000:.0f} ms")
+
+
 def fenced(apache: Apache) -> Callable[[], None]:
     """Return a function that kills the leader and removes its latch after 2 s."""
     leader, _ = apache.settle()
@@ -477,12 +516,16 @@ def main() -> int:
             run_beside(bench, (rows["first-result"], rows["short-jobs"]), application_rows.submitted, {}, scratch)
             run_beside(bench, (rows["secure-shuffle"],), security_rows.shuffle, security_rows.AUTH, scratch)
         run_sparkd(bench, rows, scratch)
+    workloads = run_workloads(bench)
+    run_longest_events(bench)
     shown = [row for row in bench.rows.values() if row.apache or row.sparkd or row.failed]
-    if not shown:
+    if not shown and not workloads:
         sys.exit("bench: nothing was measured: --only names no row, or one that --no-apache leaves out")
     about = f"{platform.machine()}, {os.cpu_count()} cores, Python {platform.python_version()}, {time.strftime('%Y-%m-%d')}"
     about += f", load {os.getloadavg()[2]:.1f} (15 min)"
     table = f"{about}; {time.monotonic() - BEGAN:.0f} s in total\n\n{text(shown)}\n"
+    if workloads:
+        table += f"\n{workloads}\n"
     print(f"\n{table}")
     if given.out:
         given.out.write_text(table)

@@ -1,0 +1,27 @@
+"""Checks the scheduler's efficiency on short simulated workloads. `make bench BENCH='--only workload'` runs the full workloads.
+
+All thresholds are in virtual time, so the results do not depend on the machine.
+"""
+
+from __future__ import annotations
+
+import pytest
+from workload_jobs import DRIVER_BURSTS, driver_burst, shared_cluster
+from workload_metrics import MAX_BURST_S, MAX_RATIOS, measure
+from workload_reference import Reference
+from workload_sparkd import Sparkd
+
+
+@pytest.mark.parametrize("variant", DRIVER_BURSTS)
+def test_a_burst_of_cluster_mode_jobs_keeps_the_cluster_busy(variant: str) -> None:
+    metrics = measure([driver_burst(variant, cutoff_s=MAX_BURST_S[variant])], Sparkd)
+    assert metrics.unfinished == 0, f"tasks used {metrics.running:.0%} of the cores in {MAX_BURST_S[variant]} s"
+
+
+@pytest.mark.parametrize(("name", "seeds"), [("steady", (1, 3)), ("heavy", (2,)), ("burst", (2,))])
+def test_a_shared_cluster_is_about_as_efficient_as_with_the_reference_policy(name: str, seeds: tuple[int, ...]) -> None:
+    scenarios = [shared_cluster(name, seed, hours=1, drain_hours=1, backfill_jobs=200) for seed in seeds]
+    sparkd, reference = measure(scenarios, Sparkd), measure(scenarios, Reference)
+    assert (sparkd.unfinished, reference.unfinished) == (0, 0)
+    ratios = {metric: getattr(sparkd, metric) / getattr(reference, metric) for metric in MAX_RATIOS[name]}
+    assert all(ratios[metric] <= limit for metric, limit in MAX_RATIOS[name].items()), f"ratios: {ratios}, limits: {MAX_RATIOS[name]}"
