@@ -23,7 +23,7 @@ DOCUMENTATION:
     delay_s:
       description: Seconds for which a request waits before it reserves a worker.
       type: int
-      default: 15
+      default: 20
 
 EXAMPLES: |
   value: "{{ {'etl': {'guarantee': 60}} | spark_ha.standalone.queue_options(30, true) }}"

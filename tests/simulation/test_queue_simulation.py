@@ -91,7 +91,7 @@ class Scenario(World):
     def promised(self, name: str) -> Size:
         """Return the size of the reservations that count toward a queue."""
         own = [one for one in self.cluster.reservations() if one.queue == name]
-        sizes = [one.size for one in own if one.purpose == "first executor" or "preempted" in one.waits_for]
+        sizes = [one.size for one in own if one.purpose == "first executor" or one.secured]
         return Size(sum(one.cores for one in sizes), sum(one.memory_mb for one in sizes))
 
     def check_idle_capacity(self, statuses: dict[str, QueueStatus]) -> None:

@@ -31,7 +31,7 @@ QUEUE_KEYS = (
         shown="none",
     ),
     Key(GRACE_PERIOD, "how long a preempted executor may finish its running tasks before it is killed", "30s", v.Seconds(), M),
-    Key(RESERVATION_DELAY, "how long a request waits before it reserves a worker and may preempt executors there", "15s", v.Seconds(), M),
+    Key(RESERVATION_DELAY, "how long a request waits before it reserves a worker and may preempt executors there", "20s", v.Seconds(), M),
     Key(
         DEADLOCK_PREVENTION,
         "whether a Spark driver starts only together with a reservation for its first executor. One driver can always start",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from functools import reduce
 from typing import Literal
 
 from .queues import ZERO, Size, portion, share
@@ -11,8 +12,8 @@ from .state import ClusterState
 
 #: The percentage of the cluster that the drivers of a preemptible queue may hold if the queue's guarantee is smaller.
 DRIVERS_PERCENT = 20
-#: No Spark driver starts while the drivers that lack executors hold more than this fraction of the capacity available to their queue.
-LACKING_FRACTION = 0.25
+#: Limits on `lacking_share`. Above the first, Spark drivers start only one at a time on idle capacity. Above the second, none starts.
+LACKING_LIMIT, LACKING_MAXIMUM = 0.25, 0.5
 
 
 def exceeded_limit(cluster: ClusterState, request: Request, driver: bool = False) -> Literal["maximum", "drivers", "lacking", ""]:
@@ -26,23 +27,19 @@ def exceeded_limit(cluster: ClusterState, request: Request, driver: bool = False
     drivers = spark_drivers.plus(ledger.held("commands", name)) if driver and usage.queue.preemptible else ZERO
     if drivers != ZERO and not driver_limit(cluster, name).covers(drivers.plus(request.size)):
         return "drivers"
-    if request.executor is None or ledger.held("lacking", name) == ZERO:
-        return ""
-    available = ledger.total.plus(usage.taken)
-    for one in ledger.usages():
-        available = available.minus(one.taken)
-    available = Size(*map(min, usage.maximum, map(max, usage.guaranteed, available)))
-    return "lacking" if share(ledger.held("lacking", name), available) > LACKING_FRACTION else ""
+    return "lacking" if request.executor is not None and lacking_share(cluster, name) > LACKING_LIMIT else ""
+
+
+def lacking_share(cluster: ClusterState, name: str) -> float:
+    """Return the fraction that a queue's drivers which lack executors hold of the capacity that the queue has or could get."""
+    ledger, usage = cluster.ledger, cluster.ledger.usage(name)
+    available = reduce(Size.minus, (ledger.usage(other).taken for other in ledger.queues if other != name), ledger.total)
+    return share(ledger.held("lacking", name), Size(*map(min, usage.maximum, map(max, usage.guaranteed, available))))
 
 
 def driver_limit(cluster: ClusterState, name: str) -> Size:
     """Return the capacity that the drivers of a preemptible queue may hold."""
     return portion(cluster.ledger.total, max(cluster.ledger.queues[name].guarantee, DRIVERS_PERCENT))
-
-
-def unreserved(cluster: ClusterState, driver_id: str, request: Request) -> Request:
-    """Return a queued driver's request without its first executor if that executor has a reservation already."""
-    return request._replace(executor=None) if cluster.reservations.of(driver_id, "first executor") else request
 
 
 def choose_slots(cluster: ClusterState, driver: Request) -> tuple[int, int] | None:

@@ -24,7 +24,7 @@ from .events import (
     UnregisterApplication,
 )
 from .queues import Size
-from .reservations import Rank
+from .reservations import Tier
 from .resources import named, needs_of, request_of, unfit
 from .scheduler import Demand, Shape, limit, order_workers, plan_executors, split_executors
 from .state import ClusterState
@@ -475,7 +475,7 @@ def sync_demands(cluster: ClusterState, application: Application) -> None:
     if application.id not in cluster.applications:
         return
     driver = cluster.drivers.get(application.description.driver_id)
-    lacking = not application.next_executor
+    lacking = not application.executors
     for profile_id in application.profiles:
         wanted = demand(cluster, application, profile_id)
         lacking |= wanted.open
@@ -486,7 +486,7 @@ def sync_demands(cluster: ClusterState, application: Application) -> None:
         else:
             cluster.remove_demand(application.id, profile_id)
     if driver is not None and not driver.state.queued:
-        driver.executors = len(application.executors)
+        driver.has_executors = bool(application.executors)
         cluster.set_lacking(driver, lacking)
 
 
@@ -498,8 +498,8 @@ def _sync_reservations(cluster: ClusterState, application: Application, profile_
     ):
         cluster.release(one)
         # The program may have chosen a larger executor than its submission.
-        rank = one.rank if one.request.size.covers(request.size) and one.request.needs == request.needs else Rank.BORROWING
-        cluster.reserve(replace(one, owner=application.id, request=request, rank=rank, profile_id=profile_id))
+        tier = one.tier if one.request.size.covers(request.size) and one.request.needs == request.needs else Tier.BORROWING
+        cluster.reserve(replace(one, owner=application.id, request=request, tier=tier, profile_id=profile_id))
     for one in cluster.reservations.of(application.id):
         if one.profile_id == profile_id:
             if not wanted.open:
@@ -536,9 +536,10 @@ def serve(
         some = Demand(min(some.cores_left, most.cores), count, some.cores_per_executor, some.memory_mb, some.line, some.needs)
     planned = zip(usable, plan_executors(some, free, cluster.policy.spread_out_apps, amounts), strict=True)
     executors = [(worker, share) for worker, cores in planned for share in split_executors(wanted, cores)]
-    # A reservation that is not secured was only meant for the next executor.
+    application.granted_s = now.boot_s
+    # A pending reservation was only meant for the next executor.
     cluster.release(
-        *(one for one in cluster.reservations.of(application.id) if one.profile_id == profile_id and one.rank is not Rank.SECURED)
+        *(one for one in cluster.reservations.of(application.id) if one.profile_id == profile_id and one.tier is not Tier.SECURED)
     )
     return launch(cluster, application, profile_id, executors, now) + len(fitting) // 100
 
@@ -550,7 +551,6 @@ def launch(cluster: ClusterState, application: Application, profile_id: int, exe
     for worker in dict.fromkeys(worker for worker, _ in executors):
         cluster.sync_capacity(worker)
     cluster.move_application(application, ApplicationEvent.GRANTED, now)
-    application.granted_s = now.boot_s
     cluster.touch("application", application.id)
     sync_demands(cluster, application)
     return 1 + len(executors)

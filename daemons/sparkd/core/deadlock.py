@@ -27,11 +27,11 @@ def executor_of(driver: Driver, queue: str = DEFAULT_QUEUE) -> Request | None:
     if description.kind == "command" or (description.supervise and driver.state is DriverState.RELAUNCHING):
         return None
     properties = description.properties
-    if properties.get("spark.master", "").startswith("local"):
+    cores = _count(properties.get("spark.executor.cores", "")) or EXECUTOR_CORES
+    if properties.get("spark.master", "").startswith("local") or 0 < _count(properties.get("spark.cores.max", "")) < cores:
         return None
     memory = properties.get("spark.executor.memory") or description.environment.get("SPARK_EXECUTOR_MEMORY", "")
     amounts = {match[1]: _count(text) for key, text in properties.items() if (match := _RESOURCE.fullmatch(key))}
-    cores = _count(properties.get("spark.executor.cores", "")) or EXECUTOR_CORES
     return Request(cores, _memory_mb(memory) or EXECUTOR_MEMORY_MB, description.spark_line, needs_of(amounts), queue)
 
 
@@ -65,9 +65,8 @@ def deadlocked(
                 free[driver.worker_id] = free[driver.worker_id].minus(Size(*driver.shape))
                 amounts[driver.worker_id].subtract(counted(driver.resources))
 
-        def fits(request: Request, worker: Worker) -> bool:
-            has_version = not request.line or request.line in worker.lines
-            return has_version and free[worker.id].covers(request.size) and covers(amounts[worker.id], request.needs)
+        def fits(one: Request, worker: Worker) -> bool:
+            return (not one.line or one.line in worker.lines) and free[worker.id].covers(one.size) and covers(amounts[worker.id], one.needs)
 
         return {one for one in requests if allowed[one.queue].covers(one.size) and any(fits(one, worker) for worker in workers)}
 

@@ -395,6 +395,7 @@ def launch(cluster: ClusterState, driver: Driver, worker: Worker, now: Now) -> i
     for one in cluster.reservations.of(driver.id, "first executor"):
         one.until_s = max(one.until_s, now.boot_s + FIRST_EXECUTOR_S)
         driver.lacks_executors = "spark.executor.cores" not in driver.description.properties
+        cluster.spark_driver_started_s[one.request.queue] = now.boot_s
     cluster.driver_queue.remove(driver.id)
     cluster.assign(driver, worker)
     cluster.move_driver(driver, DriverEvent.ASSIGNED, now, f"attempt {driver.attempt} assigned to {worker.id}")

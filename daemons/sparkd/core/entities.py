@@ -214,8 +214,9 @@ class Driver:
     confirmed: bool = field(default=False, metadata=MEMORY)
     unstarted: int = field(default=0, metadata=MEMORY)  # consecutive attempts that workers could not start
     last_exit_code: int | None = field(default=None, metadata=MEMORY)  # why an active, supervised driver was last restarted
-    executors: int | None = field(default=None, metadata=MEMORY)  # the number that its application has, or None without an application
-    # Whether its application wants more executors or has never had one. A starting driver counts if its executors have no fixed size.
+    has_executors: bool = field(default=False, metadata=MEMORY)
+    # Whether the driver's application has no executors or wants more. A driver that has not registered an application yet counts if its
+    # executors have no fixed size, or if the reservation for its first executor has expired.
     lacks_executors: bool = field(default=False, metadata=MEMORY)
 
     @property
@@ -325,7 +326,7 @@ class Application:
     cores_preempted: int = field(default=0, metadata=MEMORY)  # cores of preempted executors that still run
     memory_preempted: int = field(default=0, metadata=MEMORY)
     counts: dict[int, int] = field(default_factory=dict, metadata=MEMORY)
-    granted_s: float = field(default=0.0, metadata=MEMORY)  # when it last got an executor (CLOCK_BOOTTIME)
+    granted_s: float = field(default=0.0, metadata=MEMORY)  # when it last got unreserved capacity (CLOCK_BOOTTIME)
     problem: str = field(default="", metadata=MEMORY)
     holds: dict[tuple[str, int], Hold] = field(default_factory=dict, metadata=MEMORY)  # by worker and profile
 

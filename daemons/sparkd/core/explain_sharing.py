@@ -5,7 +5,7 @@ from __future__ import annotations
 from . import admission, applications, crash_loop, deadlock, waiting
 from .entities import Application, Driver, Worker
 from .queues import Size
-from .reservations import Rank, Reservation
+from .reservations import Reservation, Tier
 from .resources import Request, in_words
 from .state import ClusterState
 from .values import Now
@@ -56,10 +56,10 @@ def _listed(introduction: str, reservations: list[Reservation]) -> list[str]:
 
 
 def _own_reservations(cluster: ClusterState, owner: str, now: Now) -> list[str]:
-    sentences, held = [], [one for one in cluster.reservations.of(owner) if one.rank is not Rank.FREED]
+    sentences, held = [], [one for one in cluster.reservations.of(owner) if one.tier is not Tier.FREED]
     for one in held[:NAMED]:
         sentences.append(
-            f"{_words(one.request.size)} are reserved on {one.worker_id} for its {one.purpose}. The reservation waits for"
+            f"{_words(one.request.size)} are reserved on {one.worker_id} for the {one.purpose}. The reservation waits for"
             f" {waiting.reservation_status(cluster, one).waits_for}, and expires in {max(0.0, one.until_s - now.boot_s):.0f} s."
         )
     return sentences + ([f"It has {len(held) - NAMED} more reservation(s)."] if len(held) > NAMED else [])
@@ -67,9 +67,9 @@ def _own_reservations(cluster: ClusterState, owner: str, now: Now) -> list[str]:
 
 def driver_limits(cluster: ClusterState, driver: Driver) -> list[str]:
     """Explain why a limit, a reservation or deadlock prevention keeps a driver queued. Return nothing if none does."""
-    request = waiting.driver_request(cluster, driver)
+    request = cluster.requirements(driver)
     sentences = queue_limits(cluster, driver.id, request)
-    if sentences or request.executor is None or not waiting.lacks_executor_capacity(cluster, request):
+    if sentences or request.executor is None or cluster.reservations.of(driver.id) or not waiting.lacks_executor_capacity(cluster, request):
         return sentences
     needs = f", {in_words(request.executor.needs)}" if request.executor.needs else ""
     if not any(worker.could_run(request.executor) for worker in cluster.workers.values()):
@@ -83,7 +83,7 @@ def driver_limits(cluster: ClusterState, driver: Driver) -> list[str]:
 
 def queue_limits(cluster: ClusterState, owner: str, request: Request) -> list[str]:
     """Explain why a request waits for a limit of its queue or for reserved capacity. Otherwise return nothing."""
-    match admission.exceeded_limit(cluster, request, owner in cluster.drivers):
+    match "" if cluster.reservations.of(owner) else admission.exceeded_limit(cluster, request, owner in cluster.drivers):
         case "":
             return _listed("The free capacity that it could use is reserved", waiting.blocking_reservations(cluster, owner, request))
         case "drivers":
@@ -92,9 +92,16 @@ def queue_limits(cluster: ClusterState, owner: str, request: Request) -> list[st
                 f" {_words(admission.driver_limit(cluster, request.queue))}. Wait for one to finish, or raise the queue's guarantee."
             ]
         case "lacking":
+            share = admission.lacking_share(cluster, request.queue)
+            ids = [one.id for one in cluster.drivers.values() if one.lacks_executors and cluster.ledger.queue_of(one) == request.queue]
+            then = (
+                "no Spark driver starts"
+                if share > admission.LACKING_MAXIMUM
+                else "only one Spark driver per minute starts on idle capacity"
+            )
             return [
-                f"Running drivers with {_words(cluster.ledger.held('lacking', request.queue))} still lack executors. More drivers would"
-                f" slow those jobs down, so it waits until they have their executors or finish ({DEADLOCK_PREVENTION_KEY})."
+                f"Running drivers that have no executors or want more hold {share:.0%} of the available capacity: {_named(ids)}. Until they"
+                f" get executors or finish, {then} ({DEADLOCK_PREVENTION_KEY})."
             ]
     usage = cluster.ledger.usage(request.queue)
     maximum = f"the maximum of queue {request.queue}, {_words(usage.maximum)}"
@@ -118,7 +125,8 @@ def _usage(cluster: ClusterState, entity: Driver | Application, waits: bool) -> 
         if named:
             sentences.append(
                 f"These queues use more than their guarantee: {', '.join(named)}. Executors are preempted only for a request that fits"
-                " within its own queue's guarantee, and drivers are never preempted."
+                f" within its own queue's guarantee and has waited for {cluster.policy.reservation_delay_s:g} s. Drivers are never"
+                " preempted."
             )
     return sentences
 
@@ -126,7 +134,7 @@ def _usage(cluster: ClusterState, entity: Driver | Application, waits: bool) -> 
 def _deadlock(cluster: ClusterState, stuck: list[Driver]) -> list[str]:
     if not stuck:
         return []
-    named = ", ".join(driver.id for driver in stuck[:NAMED]) + (f" and {len(stuck) - NAMED} more" if len(stuck) > NAMED else "")
+    named = _named([driver.id for driver in stuck])
     advice = "To prevent this, set the executor size at submission instead of in the program."
     for driver in stuck:
         usage, executor = cluster.ledger.usage(cluster.ledger.queue_of(driver)), deadlock.executor_of(driver)
@@ -139,6 +147,10 @@ def _deadlock(cluster: ClusterState, stuck: list[Driver]) -> list[str]:
         f"Deadlock: {len(stuck)} running driver(s) hold the capacity that their own executors need: {named}. Kill one of them, for"
         f" example with `sparkd kill {stuck[-1].id}`, or add capacity. {advice}"
     ]
+
+
+def _named(ids: list[str]) -> str:
+    return ", ".join(ids[:NAMED]) + (f" and {len(ids) - NAMED} more" if len(ids) > NAMED else "")
 
 
 def _words(size: Size) -> str:

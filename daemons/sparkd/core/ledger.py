@@ -12,8 +12,8 @@ from .values import DEFAULT_QUEUE, Queue
 
 #: The limit of a queue whose maximum is 100%. Processes on decommissioned workers must not keep such a queue from using free capacity.
 NO_MAXIMUM = Size(UNLIMITED, 2**62)
-#: The last two repeat parts of the others: Spark drivers that lack executors, and all drivers with one executor of each application.
-Account = Literal["commands", "spark drivers", "executors", "preempted", "reserved", "lacking", "minimum"]
+#: "lacking" is the part of "spark drivers" that lacks executors. "essential" is all drivers plus one executor of each application.
+Account = Literal["commands", "spark drivers", "executors", "preempted", "reserved", "lacking", "essential"]
 
 
 class QueueLedger:
@@ -85,11 +85,11 @@ class QueueLedger:
         size = Size(*driver.shape) if assigned and driver.worker_id in self._workers else ZERO
         self.charge("commands" if driver.description.kind == "command" else "spark drivers", driver.id, name, size)
         self.charge("lacking", driver.id, name, size if driver.lacks_executors else ZERO)
-        self.charge("minimum", driver, name, size)
+        self.charge("essential", driver, name, size)
 
     def sync_application(self, application: Application) -> None:
         """Charge an application's current executors to its queue."""
         name, granted = self.queue_of(application), Size(application.cores_granted, application.memory_granted)
         self.charge("executors", application.id, name, granted)
-        self.charge("minimum", application, name, Size(*(amount // max(1, len(application.executors)) for amount in granted)))
+        self.charge("essential", application, name, Size(*(amount // max(1, len(application.executors)) for amount in granted)))
         self.charge("preempted", application.id, name, Size(application.cores_preempted, application.memory_preempted))

@@ -19,10 +19,8 @@ from .values import Now
 
 #: Minimum seconds between the notification and the kill, so that the driver processes the notification before it loses the connection.
 NOTICE_S = 0.5
-#: Seconds between two checks whether the driver of a preempted executor has responded to a new leader.
-RETRY_S = 1.0
-#: A new leader reserves and preempts nothing for this many seconds, because workers with free capacity may not have registered yet.
-RECOVERY_S = 5.0
+#: A new leader reserves nothing for RECOVERY_S, while workers register. It checks every RETRY_S whether a victim's driver has responded.
+RECOVERY_S, RETRY_S = 5.0, 1.0
 
 
 def preempt(cluster: ClusterState, executor: Executor, queue: str, now: Now) -> None:

@@ -189,9 +189,15 @@ def _applications(cluster: ClusterState, apps: list[Application], executors: lis
 
 def _first_executors(cluster: ClusterState, apps: list[Application], now: Now) -> None:
     """Reserve the first executors of starting drivers again, before queued drivers can take that capacity."""
+    registered = {app.description.driver_id for app in apps}
     served = {app.description.driver_id for app in apps if app.next_executor}
-    recent = (one for one in cluster.drivers.values() if one.worker_id and now.wall_ms - one.launched_ms < FIRST_EXECUTOR_S * 1000)
-    starting = [(one, executor) for one in recent if one.id not in served and (executor := cluster.requirements(one).executor)]
+    starting = []
+    for driver in cluster.drivers.values():
+        if driver.worker_id and driver.id not in served and (executor := cluster.requirements(driver).executor):
+            recent = now.wall_ms - driver.launched_ms < FIRST_EXECUTOR_S * 1000
+            starting += [(driver, executor)] if recent else []
+            if driver.id not in registered:
+                cluster.set_lacking(driver, not recent or "spark.executor.cores" not in driver.description.properties)
     if not starting:
         return
     # The cluster's own index is empty until the workers register.
@@ -205,4 +211,3 @@ def _first_executors(cluster: ClusterState, apps: list[Application], now: Now) -
             amounts = Counter(expected.amounts(worker_id)) - Counter(dict(executor.needs))
             expected.set(worker_id, *Size(*expected.free(worker_id)).minus(executor.size), amounts)
             cluster.reserve_first_executor(driver.id, executor, worker_id, now.boot_s)
-            cluster.set_lacking(driver, driver.lacks_executors or "spark.executor.cores" not in driver.description.properties)

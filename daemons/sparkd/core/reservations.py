@@ -12,12 +12,12 @@ from .resources import Request
 #: Seconds for which a running driver keeps the reservation for its first executor, if its application does not request an executor.
 FIRST_EXECUTOR_S = 60.0
 #: Maximum seconds for which the capacity of executors that were killed together waits for the last of them to exit.
-ENDING_S = 2.0
+GROUP_EXIT_S = 2.0
 Purpose = Literal["driver", "first executor", "executor", "freed capacity"]
 
 
-class Rank(IntEnum):
-    """The order in which the reservations on one worker get its capacity. Within a rank, the oldest reservation is first."""
+class Tier(IntEnum):
+    """The order in which the reservations on one worker get its capacity. Within a tier, the oldest reservation is first."""
 
     SECURED = 0  # The capacity is free, or belongs to executors that are preempted or killed.
     GUARANTEED = 1  # Other processes must finish first. The request is within its queue's guarantee.
@@ -36,7 +36,7 @@ class Reservation:
     purpose: Purpose
     request: Request
     worker_id: str
-    rank: Rank
+    tier: Tier
     until_s: float
     profile_id: int | None = None
 
@@ -53,7 +53,7 @@ class Reservations:
         self._by_owner: dict[str, list[Reservation]] = {}
         #: The workers on which a reserved process may have begun to fit.
         self.changed: dict[str, None] = {}
-        #: The reservations that wait for other processes to finish.
+        #: The pending reservations, which wait for other processes to finish.
         self.pending: dict[Reservation, None] = {}
 
     def __bool__(self) -> bool:
@@ -72,11 +72,15 @@ class Reservations:
         """Return the reservations of a driver or an application, oldest first. If `purpose` is set, return only those with that purpose."""
         return [one for one in self._by_owner.get(owner, ()) if purpose in ("", one.purpose)]
 
+    def has_pending(self, owner: str) -> bool:
+        """Return whether a driver or an application has a pending reservation."""
+        return any(one in self.pending for one in self._by_owner.get(owner, ()))
+
     def add(self, one: Reservation) -> None:
         """Add a reservation."""
-        self._by_worker[one.worker_id] = sorted((*self.on(one.worker_id), one), key=lambda other: other.rank)
+        self._by_worker[one.worker_id] = sorted((*self.on(one.worker_id), one), key=lambda other: other.tier)
         self._by_owner.setdefault(one.owner, []).append(one)
-        if one.rank in (Rank.GUARANTEED, Rank.BORROWING):
+        if one.tier in (Tier.GUARANTEED, Tier.BORROWING):
             self.pending[one] = None
 
     def remove(self, one: Reservation) -> None:

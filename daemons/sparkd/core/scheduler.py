@@ -233,7 +233,7 @@ class ShapeQueue(Generic[K]):
         self._lines: dict[Shape, _ShapeHeap[K]] = {}
         self._members: dict[K, tuple[Order, Shape]] = {}
         self._ready: set[Shape] = set()
-        self._deferred: set[Shape] = set()
+        self._deferred: dict[Shape, bool] = {}  # whether only a limit is in the way, so that free capacity does not help
 
     def __len__(self) -> int:
         """Return the number of queued keys."""
@@ -287,7 +287,7 @@ class ShapeQueue(Generic[K]):
         if line.size == 0:
             del self._lines[known[1]]
             self._ready.discard(known[1])
-            self._deferred.discard(known[1])
+            self._deferred.pop(known[1], None)
         else:
             # The removed key is still in the heap. Call `head` for its side effect, which pops removed keys from the top of the heap.
             # Without this call, removed keys would pile up and slow down a later call.
@@ -343,15 +343,18 @@ class ShapeQueue(Generic[K]):
             line.blocked = True
         self._ready.clear()
 
-    def defer(self, shape: Shape) -> None:
-        """Block the entries with these requirements although they fit on a worker, because a limit applies. See `wake_deferred`."""
-        self.block(shape)
-        self._deferred.add(shape)
+    def defer(self, shape: Shape, limited: bool = True) -> None:
+        """Block the entries with these requirements although they fit on a worker, until `wake_deferred` is called.
 
-    def wake_deferred(self) -> None:
-        """Unblock all deferred entries."""
-        while self._deferred:
-            shape = self._deferred.pop()
+        limited: a limit applies to the entries. Otherwise they are drivers whose executor needs capacity.
+        """
+        self.block(shape)
+        self._deferred[shape] = limited
+
+    def wake_deferred(self, limited: bool = True) -> None:
+        """Unblock the deferred entries. Those to which a limit applies are unblocked only if `limited` is true."""
+        for shape in [shape for shape, by_limit in self._deferred.items() if limited or not by_limit]:
+            del self._deferred[shape]
             self._lines[shape].blocked = False
             self._ready.add(shape)
 
@@ -371,7 +374,7 @@ class ShapeQueue(Generic[K]):
         """Unblock the queued entries that would fit on a worker with this free capacity and these Spark versions (`lines`)."""
         for shape, line in self._lines.items():
             if line.blocked and shape[0] <= cores and shape[1] <= memory_mb and (not shape[2] or shape[2] in lines):
-                if len(shape) > 3 and not covers(amounts, shape[3]):
+                if shape in self._deferred or (len(shape) > 3 and not covers(amounts, shape[3])):
                     continue
                 line.blocked = False
                 self._ready.add(shape)

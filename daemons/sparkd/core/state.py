@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Hashable, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import islice
 
@@ -20,7 +20,7 @@ from .ids import name_slot, plain_name
 from .ledger import QueueLedger
 from .queues import ZERO, Size, share
 from .requests import RequestIndex
-from .reservations import ENDING_S, FIRST_EXECUTOR_S, Rank, Reservation, Reservations
+from .reservations import FIRST_EXECUTOR_S, GROUP_EXIT_S, Reservation, Reservations, Tier
 from .resources import Request, counted, request_of
 from .scheduler import NOWHERE, CapacityIndex, Order, Shape, ShapeQueue, limit
 from .states import ApplicationState, WorkerState
@@ -83,7 +83,9 @@ class ClusterState:
         self.reservations = Reservations()
         # The state of the review in reserving.py. Its keys are (driver id, None) or (application id, resource profile id).
         self.waiting_since: dict[tuple[str, int | None], float] = {}
-        self.reviewed: set[Hashable] = set()  # the keys that were examined, and the searches that found nothing
+        self.reviewed: set[tuple[str, int | None]] = set()
+        self.futile_searches: set[tuple[Request, Tier, bool]] = set()
+        self.spark_driver_started_s: dict[str, float] = {}  # the time of each queue's last start
         self.next_review_s = 0.0
         self.review_position = 0
         self.bulk = BulkRequests()
@@ -199,15 +201,31 @@ class ClusterState:
         """The number of drivers that may start. It is 0 during `killall`, whose queued drivers must not start in the freed capacity."""
         return 0 if self.bulk.pending else limit(self.policy.max_drivers) - self.placed_drivers
 
+    def has_slot(self, driver_id: str) -> bool:
+        """Return whether spark.deploy.maxDrivers lets a driver start, without taking the slot of a driver that has preempted executors."""
+        owners = {one.owner for one in self.reservations if one.purpose == "driver"} if self.policy.max_drivers else set()
+        return self.driver_slots > sum(not self.reservations.has_pending(owner) for owner in owners - {driver_id})
+
     def waiting_requests(self, most: int) -> Iterator[tuple[Order, tuple[str, int | None], Request]]:
-        """Yield the order, key and requirements of the first `most` drivers or resource profiles in each group of equal requests."""
+        """Yield the order, key and requirements of the requests that may get a reservation.
+
+        Without queues, these are only Spark drivers and their first executors, so that applications keep Apache's order.
+        Tens of thousands of drivers can be queued, so each group of equal drivers ends after `most` that have no reservation.
+        """
         for request in self.driver_queue.requests():
-            yield from ((order, (key, None), request) for order, key in islice(self.driver_queue.entries(request), most))
-        for request in self.demands.requests():
-            yield from ((order, key, request) for order, key in islice(self.demands.entries(request), most))
-        for (app_id, profile_id), shape in self._postponed.items():
-            application = self.applications[app_id]
-            yield self._order(application, profile_id), (app_id, profile_id), request_of(shape, self.ledger.queue_of(application))
+            left = most if self.policy.queues or request.executor else 0
+            for order, driver_id in self.driver_queue.entries(request):
+                if (left := left - (not self.reservations.of(driver_id))) < 0:
+                    break
+                yield order, (driver_id, None), request
+        waiting = [(order, key, request) for request in self.demands.requests() for order, key in self.demands.entries(request)]
+        for key, shape in self._postponed.items():
+            application = self.applications[key[0]]
+            waiting.append((self._order(application, key[1]), key, request_of(shape, self.ledger.queue_of(application))))
+        yield from (one for one in waiting if self.policy.queues or self._lacks_first_executor(self.applications[one[1][0]]))
+
+    def _lacks_first_executor(self, application: Application) -> bool:
+        return self.policy.deadlock_prevention and not application.cores_granted and application.description.driver_id in self.drivers
 
     # --- changing state
 
@@ -289,7 +307,13 @@ class ClusterState:
 
     def reserve_first_executor(self, driver_id: str, executor: Request, worker_id: str, started_s: float) -> None:
         """Reserve free capacity for the first executor of a driver that starts at `started_s` (Now.boot_s)."""
-        self.reserve(Reservation(driver_id, "first executor", executor, worker_id, Rank.SECURED, started_s + FIRST_EXECUTOR_S))
+        self.reserve(Reservation(driver_id, "first executor", executor, worker_id, Tier.SECURED, started_s + FIRST_EXECUTOR_S))
+
+    def secure(self, one: Reservation, worker_id: str) -> None:
+        """Replace a pending reservation with a secured one on a worker where its capacity is free."""
+        self.release(one)
+        self.reserve(replace(one, worker_id=worker_id, tier=Tier.SECURED))
+        self.reservations.changed.update((other.worker_id, None) for other in self.reservations.of(one.owner, "driver"))
 
     def release(self, *reservations: Reservation) -> None:
         """End reservations, and offer their capacity to waiting work."""
@@ -298,7 +322,7 @@ class ClusterState:
             self._sync_reservation(one, ZERO)
 
     def _sync_reservation(self, one: Reservation, charged: Size) -> None:
-        if one.rank is Rank.SECURED or one.purpose == "first executor":
+        if one.tier is Tier.SECURED or one.purpose == "first executor":
             self.ledger.charge("reserved", one, one.request.queue, charged)
         if one.worker_id in self.workers:
             self.sync_capacity(self.workers[one.worker_id])
@@ -312,7 +336,7 @@ class ClusterState:
         refs = {one.ref for one in executors if one.worker_id in self.workers and self.workers[one.worker_id].connected}
         if refs and app_id not in self._exiting:
             self._exiting[app_id] = set()
-            self.deadlines.set(("exits", app_id, 0), now.boot_s + ENDING_S)
+            self.deadlines.set(("exits", app_id, 0), now.boot_s + GROUP_EXIT_S)
         self._exiting.get(app_id, set()).update(refs)
         return self.deadlines.due(("exits", app_id, 0)) or now.boot_s
 
@@ -325,7 +349,7 @@ class ClusterState:
                 self.end_exits(ref.owner)
             elif self.demands and (application := self.find_application(ref.owner)) is not None:
                 freed = freed._replace(queue=self.ledger.queue_of(application))
-                self.reserve(Reservation(ref.owner, "freed capacity", freed, worker.id, Rank.FREED, now.boot_s + ENDING_S))
+                self.reserve(Reservation(ref.owner, "freed capacity", freed, worker.id, Tier.FREED, now.boot_s + GROUP_EXIT_S))
 
     def end_exits(self, app_id: str) -> None:
         """Stop waiting for an application's killed executors. See `expect_exits`."""
@@ -358,7 +382,7 @@ class ClusterState:
             return
         free = (*self.capacity.free(worker.id), worker.lines, self.capacity.amounts(worker.id))
         self.driver_queue.wake(*free)
-        self.driver_queue.wake_deferred()
+        self.driver_queue.wake_deferred(limited=False)
         self.demands.wake(*free)
         for app_id, profile_id in list(self._postponed):
             if (worker.id, profile_id) not in self.applications[app_id].holds:
@@ -430,7 +454,7 @@ class ClusterState:
 
     def unassign(self, driver: Driver) -> None:
         """Remove the driver from its worker's set of drivers. `driver.worker_id` keeps its value."""
-        driver.executors, driver.lacks_executors = None, False
+        driver.has_executors = driver.lacks_executors = False
         self.ledger.sync_driver(driver, assigned=False)
         self.release(*self.reservations.of(driver.id))
         assigned = self.drivers_of.get(driver.worker_id)
@@ -523,7 +547,7 @@ class ClusterState:
         del self.applications[application.id]
         self.ledger.sync_application(application)
         if (driver := self.drivers.get(application.description.driver_id)) is not None:
-            driver.executors = None
+            driver.has_executors = False
             self.set_lacking(driver, False)
         if self.application_at.get(application.description.address) == application.id:
             del self.application_at[application.description.address]

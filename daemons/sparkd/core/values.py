@@ -208,7 +208,7 @@ class Policy:
     queues: tuple[Queue, ...] = ()
     preemption_grace_s: float = 30.0
     deadlock_prevention: bool = True  # start a Spark driver only together with a reservation for its first executor
-    reservation_delay_s: float = 15.0  # how long a request waits before it reserves a worker, and preempts executors there
+    reservation_delay_s: float = 20.0  # how long a request waits before it reserves a worker, and preempts executors there
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from .entities import Executor, Worker
 from .queues import Size
-from .reservations import Rank, Reservation
+from .reservations import Reservation, Tier
 from .resources import Request
 from .state import ClusterState
 from .values import Now
@@ -42,39 +42,39 @@ class _Process(NamedTuple):
 class Search:
     """The search for one reservation of a driver or an application (`owner`). The newest processes are chosen first.
 
-    With the rank SECURED, these are executors of preemptible queues above their guarantee, and the last victim can take its queue below
-    the guarantee. With other ranks, they are processes that can finish while the request waits.
+    With the tier SECURED, these are executors of preemptible queues above their guarantee, and the last victim can take its queue below
+    the guarantee. With other tiers, they are processes that can finish while the request waits.
     """
 
     cluster: ClusterState
     owner: str
     request: Request
-    rank: Rank
+    tier: Tier
     now: Now
     most_cores: int = 0  # the request has no fixed size, and takes up to this many cores
     taken: Collection[Executor] = ()  # executors that the caller is about to preempt
 
     def plan(self, worker: Worker, made: Reservation | None = None) -> Plan | None:
         """Return how the reservation gets its capacity on a worker, or None if it cannot. made: the reservation, if it exists already."""
-        request, secured = self.request, self.rank is Rank.SECURED
+        request, secured = self.request, self.tier is Tier.SECURED
         free, processes = self._inspect(worker)
         for one in takewhile(lambda other: other is not made, self.cluster.reservations.on(worker.id)):
             left = tuple(map(sub, free, self._vector(one.request)))
-            if one.rank <= self.rank:
+            if one.tier <= self.tier:
                 free = left
-            elif one.rank is Rank.GUARANTEED and one.owner != self.owner:  # That reservation keeps the capacity that it has collected.
+            elif one.owner != self.owner and one.tier < (Tier.FREED if one.request.queue == request.queue else Tier.BORROWING):
+                if not secured:  # Only a borrower from another queue loses the capacity that it has collected.
+                    return None
                 free = tuple(min(had, max(0, has)) for had, has in zip(free, left, strict=True))
-        needed = self._vector(request)
-        wanted, chosen, excess = (max(request.cores, self.most_cores), *needed[1:]), [], self._excess() if secured and processes else {}
+        needed, excess = self._vector(request), self._excess() if secured and processes else {}
+        wanted, chosen = (max(request.cores, self.most_cores), *needed[1:]), []
         for process in sorted(processes, key=lambda one: one[:2], reverse=True):
             if min(map(sub, free, wanted)) >= 0:
                 break
-            if secured:
-                if max(excess[process.queue]) <= 0:
-                    continue
-                excess[process.queue] = excess[process.queue].minus(Size(*process.size[:2]))
-            free = tuple(map(add, free, process.size))
-            chosen.append(process)
+            if not secured or max(excess[process.queue]) > 0:
+                excess[process.queue] = excess.get(process.queue, Size()).minus(Size(*process.size[:2]))
+                free = tuple(map(add, free, process.size))
+                chosen.append(process)
         if min(map(sub, free, needed)) < 0:
             return None
         wanted = (min(free[0], wanted[0]), *wanted[1:])
@@ -98,17 +98,16 @@ class Search:
 
     def _inspect(self, worker: Worker) -> tuple[Vector, list[_Process]]:
         """Return a worker's capacity that is free or about to be free, and the processes whose capacity the reservation may count on."""
-        cluster, names, secured = self.cluster, [name for name, _ in self.request.needs], self.rank is Rank.SECURED
+        cluster, names, secured = self.cluster, [name for name, _ in self.request.needs], self.tier is Tier.SECURED
         waiting, unused, processes = cluster.applications.get(self.owner), worker.resources_free, []
         own = (self.owner, waiting.description.driver_id if waiting else "")
         free: Vector = (worker.cores_free, worker.memory_free, *[len(unused.get(name, ())) for name in names])
         for ref, shape in worker.occupied.items():
             size: Vector = (*shape, *[len(worker.held.get(ref, {}).get(name, ())) for name in names]) if names else shape
             if ref.kind == "driver":
-                # A Spark driver without executors may be waiting for the capacity that the reservation would hold. A new driver never
-                # counts on another Spark driver's exit, because both could then lack executors.
+                # A Spark driver without executors may be waiting for the capacity that the reservation would hold.
                 driver = None if secured or ref.owner in own else cluster.drivers.get(ref.owner)
-                if driver is not None and (driver.description.kind == "command" or (waiting and driver.executors)):
+                if driver is not None and (driver.has_executors or driver.description.kind == "command"):
                     processes.append(_Process(any(size[2:]), driver.launched_ms, size, None, ""))
                 continue
             application = cluster.applications.get(ref.owner)

@@ -8,9 +8,8 @@ from dataclasses import dataclass
 from . import admission, applications, deadlock
 from .entities import Application, Driver, Worker
 from .queues import Size
-from .reservations import Purpose, Rank, Reservation
+from .reservations import Purpose, Reservation, Tier
 from .resources import Request, Shape, counted, covers, request_of
-from .scheduler import limit
 from .state import ClusterState
 from .states import DriverState, WorkerState
 from .values import OR, Queue
@@ -65,21 +64,24 @@ class ReservationStatus:
     queue: str
     worker_id: str
     size: Size
+    secured: bool
     waits_for: str
 
 
 def reservation_status(cluster: ClusterState, one: Reservation) -> ReservationStatus:
     """Describe a reservation."""
     is_driver = one.owner in cluster.drivers
-    if one.rank is Rank.FREED:
+    if one.tier is Tier.FREED:
         waits_for = "the application's other executors to exit"
-    elif one.rank is not Rank.SECURED:
+    elif one.tier is not Tier.SECURED or (is_driver and cluster.reservations.has_pending(one.owner)):
         waits_for = "other processes to finish"
     elif is_driver and one.owner not in cluster.driver_queue:
         waits_for = "the application to request an executor"
     else:
         waits_for = "preempted executors to exit"
-    return ReservationStatus(one.owner, is_driver, one.purpose, one.request.queue, one.worker_id, one.request.size, waits_for)
+    return ReservationStatus(
+        one.owner, is_driver, one.purpose, one.request.queue, one.worker_id, one.request.size, one.tier is Tier.SECURED, waits_for
+    )
 
 
 def reason(cluster: ClusterState, entity_id: str) -> str:
@@ -92,16 +94,15 @@ def reason(cluster: ClusterState, entity_id: str) -> str:
 
 
 def _driver_reason(cluster: ClusterState, driver: Driver) -> str:
-    if cluster.placed_drivers >= limit(cluster.policy.max_drivers):
+    if cluster.policy.max_drivers is not None and not cluster.has_slot(driver.id):
         return "spark.deploy.maxDrivers is reached"
-    request = driver_request(cluster, driver)
-    found = _limit_reason(cluster, request, True) or _reservation_reason(cluster, driver.id) or _capacity_reason(cluster, request)
-    return found or ("No capacity would remain for an executor" if lacks_executor_capacity(cluster, request) else "About to be scheduled")
-
-
-def driver_request(cluster: ClusterState, driver: Driver) -> Request:
-    """Return a queued driver's requirements, with its first executor unless that executor has a reservation."""
-    return admission.unreserved(cluster, driver.id, cluster.requirements(driver))
+    request = cluster.requirements(driver)
+    if found := _reservation_reason(cluster, driver.id) or _limit_reason(cluster, request, True) or _capacity_reason(cluster, request):
+        return found
+    if request.executor is None or not lacks_executor_capacity(cluster, request):
+        return "About to be scheduled"
+    possible = any(worker.could_run(request.executor) for worker in cluster.workers.values())
+    return "No capacity would remain for an executor" if possible else "No worker is large enough for its executor"
 
 
 def lacks_executor_capacity(cluster: ClusterState, request: Request) -> bool:
@@ -113,13 +114,14 @@ def _limit_reason(cluster: ClusterState, request: Request, driver: bool = False)
     return {
         "maximum": f"Queue {request.queue} would exceed its maximum",
         "drivers": f"The drivers of queue {request.queue} have reached their limit",
-        "lacking": "Running jobs need executors first",
+        "lacking": "Too many running drivers lack executors",
         "": "",
     }[admission.exceeded_limit(cluster, request, driver)]
 
 
 def _reservation_reason(cluster: ClusterState, owner: str) -> str:
-    held = [one for one in cluster.reservations.of(owner) if one.rank is not Rank.FREED]
+    held = [one for one in cluster.reservations.of(owner) if one.tier is not Tier.FREED]
+    held.sort(key=lambda one: one.tier)
     return f"Waiting for {reservation_status(cluster, held[-1]).waits_for} on {held[-1].worker_id}" if held else ""
 
 
@@ -145,8 +147,8 @@ def _application_reason(cluster: ClusterState, application: Application) -> str:
         if wanted.open:
             request = request_of(wanted.shape, cluster.ledger.queue_of(application))
             return (
-                _limit_reason(cluster, request)
-                or _reservation_reason(cluster, application.id)
+                _reservation_reason(cluster, application.id)
+                or _limit_reason(cluster, request)
                 or _capacity_reason(cluster, request)
                 or "About to be scheduled"
             )

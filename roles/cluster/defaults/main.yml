@@ -61,7 +61,7 @@ spark_default_cores: 0
 # Queues by name (sparkd only), such as {etl: {guarantee: 60}, adhoc: {guarantee: 20, maximum: 80, order: fair, preemptible: true}}.
 spark_queues: {}
 # Seconds for which a request waits before it reserves a worker and may preempt executors there (sparkd only).
-spark_reservation_delay_s: 15
+spark_reservation_delay_s: 20
 # Seconds for which a preempted executor may finish its running tasks.
 spark_preemption_grace_s: 30
 # Start a Spark driver only together with a reservation for its first executor (sparkd only).

@@ -112,7 +112,7 @@ argument_specs:
       spark_reservation_delay_s:
         description: Seconds for which a request waits before it reserves a worker and may preempt executors there (sparkd only).
         type: int
-        default: 15
+        default: 20
       spark_preemption_grace_s:
         description: Seconds for which a preempted executor may finish its running tasks before it is killed.
         type: int

@@ -96,7 +96,7 @@ zookeeper_heap: 512m
 # spark_queues:
 #   etl: {guarantee: 60}
 #   default: {guarantee: 40, order: fair, preemptible: true}
-# spark_reservation_delay_s: 15
+# spark_reservation_delay_s: 20
 # spark_preemption_grace_s: 30
 
 # --- Ports, which can also be set per host (see hosts.yml) ---

@@ -11,7 +11,7 @@ from sparkd.core import events
 from sparkd.core.applications import MAX_PROFILES
 from sparkd.core.effects import EndProcess, ForgetApplication, LaunchExecutor, NotifyApplication
 from sparkd.core.entities import Application
-from sparkd.core.reservations import ENDING_S
+from sparkd.core.reservations import GROUP_EXIT_S
 from sparkd.core.values import Policy, ProcessRef, ProcessReport, ResourceProfile
 
 
@@ -220,7 +220,7 @@ def test_a_replacement_waits_for_the_released_executor_to_exit(ends: bool) -> No
     if ends:
         tell(world, app_id, 0, "KILLED", 143, worker="large")
     else:
-        world.time += ENDING_S
+        world.time += GROUP_EXIT_S
         world.handle(events.Tick())
     assert app(world, app_id).executors[1].worker_id == ("large" if ends else "small")
 
@@ -233,9 +233,9 @@ def test_repeated_releases_do_not_starve_an_application() -> None:
     began = world.time
     for number in (0, 1):
         world.handle(events.KillExecutors(7, app_id, (number,)))
-        world.time += 0.75 * ENDING_S
+        world.time += 0.75 * GROUP_EXIT_S
     assert not app(world, app_id).executors
-    world.time = began + ENDING_S
+    world.time = began + GROUP_EXIT_S
     world.handle(events.Tick())
     assert len(app(world, app_id).executors) == 1, "there is room on one worker, whatever becomes of the others"
 

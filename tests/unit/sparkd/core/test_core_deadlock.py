@@ -39,6 +39,7 @@ def explained(world: World, entity_id: str) -> str:
         ({}, {"properties": {"spark.executor.memory": "7g"}}, 1),
         ({}, {"properties": {"spark.executor.cores": "64"}}, 1),
         ({}, {"properties": {"spark.master": "local[2]"}}, 4),
+        ({}, {"properties": {"spark.executor.cores": "2", "spark.cores.max": "1"}}, 4),
         ({}, {"kind": "command"}, 4),
         ({"deadlock_prevention": False}, {}, 4),
         ({"queues": (Queue("default", 50, 75),)}, {}, 1),

@@ -9,7 +9,7 @@ from sparkd.core import events
 from sparkd.core.applications import LASTING_S
 from sparkd.core.effects import EndProcess
 from sparkd.core.entities import Application
-from sparkd.core.reservations import ENDING_S
+from sparkd.core.reservations import GROUP_EXIT_S
 from sparkd.core.values import Policy, ProcessRef, ProcessReport, ResourceProfile
 
 
@@ -278,7 +278,7 @@ def test_the_waiting_application_is_spread_over_all_freed_capacity() -> None:
 @pytest.mark.parametrize("disconnects", [False, True])
 def test_an_executor_that_does_not_exit_delays_scheduling_only_briefly(disconnects: bool) -> None:
     world, _, second = ending()
-    due = world.time + ENDING_S
+    due = world.time + GROUP_EXIT_S
     end_on(world, "w1")
     if disconnects:
         world.disconnect(world.workers["w2"])
@@ -311,7 +311,7 @@ def test_successive_releases_do_not_delay_scheduling_forever() -> None:
     world.handle(events.RequestExecutors(1, first, ((0, 0),)))
     for number in range(4):
         world.handle(events.KillExecutors(1, first, (number,)))
-        world.time += ENDING_S * 0.6
+        world.time += GROUP_EXIT_S * 0.6
         world.settle()
         if number:  # Let the previous executor exit, so that one exit is always pending.
             tell(world, first, number - 1, "KILLED", 143, worker="w1")

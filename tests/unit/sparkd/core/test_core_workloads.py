@@ -45,6 +45,13 @@ class Site(World):
         self.exit(self.workers[self.driver(driver_id).worker_id], self.driver(driver_id).ref, 0)
         self.sync()
 
+    def fail_over(self) -> None:
+        self.failover()
+        for worker in self.workers.values():
+            self.connect(worker)
+        for app_id in list(self.cluster.applications):
+            self.handle(events.ApplicationConfirmed(app_id))
+
     def running(self, driver_ids: list[str]) -> list[str]:
         return [one for one in driver_ids if self.driver(one).state == "RUNNING"]
 
@@ -87,15 +94,33 @@ def test_a_burst_leaves_most_cores_to_executors(cores: int | None, most_drivers:
     assert all(map(site.cores, apps)) and sum(map(site.cores, apps)) >= 160 * 2 / 3
 
 
-def test_applications_that_request_no_executor_do_not_let_drivers_fill_the_cluster() -> None:
+@pytest.mark.parametrize("behavior", ["registers late", "requests no executor", "releases its executor"])
+@pytest.mark.parametrize("cores", [4, None])
+def test_jobs_without_executors_do_not_let_drivers_fill_the_cluster(behavior: str, cores: int | None) -> None:
     site = Site(workers=10, cores=16)
-    ids = [site.submit(job(4)) for _ in range(300)]
-    for _ in range(10):
-        site.run(int(FIRST_EXECUTOR_S), step_s=10)
-        for one in site.running(ids):
+    ids, running = [site.submit(job(cores)) for _ in range(300)], []
+    for minute in range(60):
+        site.run(60, step_s=20)
+        for one in site.running(ids) if behavior != "registers late" else ():
             if not site.cluster.applications_of(one):
-                site.app("", 4, initial_executors=0, driver_id=one)
-    assert len(site.running(ids)) < 60 and site.cluster.waiting_reason(ids[-1]) == "Running jobs need executors first"
+                app_id = site.app("", cores, max_cores=4, initial_executors=int(behavior == "releases its executor"), driver_id=one)
+                site.handle(events.RequestExecutors(0, app_id, ((0, 0),)))
+                site.handle(events.KillExecutors(0, app_id, (0,)))
+        running.append(len(site.running(ids)))
+        if minute == 5:
+            site.fail_over()
+    assert running[10] <= 75 and running[-1] == 81
+    assert f"hold 51% of the available capacity: {ids[0]}" in " ".join(site.cluster.explain(ids[-1]))
+
+
+def test_idle_jobs_delay_another_job_for_only_a_minute() -> None:
+    site = Site(workers=1, cores=8)
+    for _ in range(3):
+        site.app(initial_executors=0, driver_id=site.submit(job(1)))
+    driver_id = site.submit(job(1))
+    assert site.cluster.waiting_reason(driver_id) == "Too many running drivers lack executors"
+    site.run(61)
+    assert site.running([driver_id])
 
 
 def test_drivers_that_start_no_application_release_their_reservations() -> None:
@@ -138,17 +163,19 @@ def test_the_first_executor_stays_reserved_through_a_failover() -> None:
     assert site.cores(mine) == 4
 
 
-def test_a_waiting_driver_never_counts_on_the_exit_of_another_spark_driver() -> None:
+def test_a_job_with_a_whole_worker_executor_starts_when_the_drivers_on_one_worker_have_finished() -> None:
     site = Site(workers=2, cores=4)
-    first = site.submit(job(4))
-    site.run(3600, step_s=600)
-    app_id = site.app("", 4, driver_id=first)
-    site.run(3600, step_s=600)
-    second = site.submit(job(4))
+    small = [site.submit(job(1)) for _ in range(2)]
+    apps = [site.app(max_cores=1, driver_id=one) for one in small]
+    large = site.submit(job(4))
     site.run(DELAY_S + 2)
-    # A driver on each worker would leave no worker for an executor, although the first application needs one again.
-    assert site.driver(second).worker_id == site.driver(first).worker_id
-    assert [one.worker_id for one in site.cluster.reservations()] == [site.cluster.applications[app_id].executors[0].worker_id]
+    # Starting the driver now would be a deadlock if the running applications needed new executors.
+    assert len({site.driver(one).worker_id for one in small}) == 2 and not site.running([large])
+    later = [site.submit(job(1)) for _ in range(10)]
+    for driver_id, app_id in zip(small, apps, strict=True):
+        site.handle(events.UnregisterApplication(app_id))
+        site.finish(driver_id)
+    assert site.cores(site.app("", 4, driver_id=large)) == 4 and len(site.running(later)) == 1
 
 
 # --- idle capacity and starvation
@@ -186,6 +213,31 @@ def test_a_request_that_long_lived_drivers_block_idles_nothing() -> None:
     other = site.app("default")
     site.run(120, step_s=10)
     assert site.cores(other) == 300
+
+
+def test_a_request_that_cannot_start_does_not_keep_others_from_reserving() -> None:
+    site = Site(Queue("etl", 60), Queue("default", 40), workers=2, cores=4)
+    site.add_worker("gpu", 2, 8192, resources={"gpu": ("0",)})
+    for _ in range(2):
+        site.app("etl", gpus=1)
+    busy = site.app("default")
+    site.run(600, step_s=10)
+    large = site.app("etl", 4, max_cores=4)
+    site.run(DELAY_S + 2)
+    for executor in list(site.cluster.applications[busy].executors.values()):
+        site.exit(site.workers[executor.worker_id], executor.ref, 0)
+        site.sync()
+    assert site.cores(large) == 4
+
+
+def test_small_requests_of_its_own_queue_do_not_take_what_a_reservation_has_collected() -> None:
+    site = Site(Queue("default", 100), workers=4, cores=8)
+    small, large = [site.app(max_cores=1) for _ in range(32)], site.app("", 4, max_cores=4)
+    for _ in range(100):
+        site.handle(events.UnregisterApplication(small.pop(0)))
+        small.append(site.app(max_cores=1))
+        site.run(10, step_s=5)
+    assert site.cores(large) == 4
 
 
 def test_later_applications_do_not_starve_a_cluster_mode_job() -> None:
@@ -263,7 +315,7 @@ def test_each_request_waits_for_one_grace_period() -> None:
     for _ in range(16):
         apps.append(site.app("prod", max_cores=1))
         site.run(25)
-    site.run(25)
+    site.run(GRACE_S)
     known = [site.cluster.applications[one] for one in apps]
     assert {(one.executors[0].launched_ms - one.registered_ms) // 1000 for one in known} <= {DELAY_S + GRACE_S, DELAY_S + GRACE_S + 1}
 
@@ -279,6 +331,26 @@ def test_a_withdrawn_request_preempts_nothing_more(withdrawn_s: int) -> None:
     assert (site.preempted, site.cores(batch)) == (0 if withdrawn_s < DELAY_S else 8, 32)
 
 
+def test_a_large_guarantee_is_reclaimed_in_about_one_grace_period() -> None:
+    site = Site(Queue("batch", 10, preemptible=True), Queue("prod", 90), workers=50, cores=16)
+    site.app("batch")
+    prod = site.app("prod")
+    for _ in range(10 * (DELAY_S + GRACE_S + 4)):
+        site.pass_time(0.1)
+        site.sync()
+    assert site.cores(prod) == 720
+
+
+def test_a_driver_that_has_preempted_keeps_its_slot() -> None:
+    site = Site(*HALVES, workers=1, cores=9, max_drivers=1)
+    site.app("batch", 4)
+    large = site.submit(asked(4, queue="prod"))
+    site.run(DELAY_S + 2)
+    small = site.submit(asked(queue="batch"))
+    site.run(GRACE_S)
+    assert (site.running([large, small]), site.preempted) == ([large], 1)
+
+
 def test_the_newest_executors_are_preempted() -> None:
     site = Site(*HALVES, workers=4, cores=8)
     old = site.app("batch", 2, max_cores=24)
@@ -292,8 +364,8 @@ def test_the_newest_executors_are_preempted() -> None:
 def test_a_trickle_of_free_capacity_postpones_preemption_only_for_a_while() -> None:
     site = Site(*HALVES, workers=10, cores=16)
     batch, prod = site.app("batch"), site.app("prod")
-    for number, executor in enumerate(list(site.cluster.applications[batch].executors.values())[:16]):
-        assert number > 10 or not site.preempted
+    for number, executor in enumerate(list(site.cluster.applications[batch].executors.values())[:20]):
+        assert number > 15 or not site.preempted
         if executor.id in site.cluster.applications[batch].executors:
             site.exit(site.workers[executor.worker_id], executor.ref, 0)
         site.run(10)
