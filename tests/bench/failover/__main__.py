@@ -158,7 +158,7 @@ def define(bench: Bench) -> dict[str, Row | None]:
             "queue-pass-full", "- passes that replace one executor on the full cluster", unit="times", median_bound=2.0
         ),
         "preemption": bench.row(
-            "preemption", "application registration until its first executor runs, by preemption", max_bound=5.0, note="no grace period"
+            "preemption", "application registration until its first executor runs, by preemption", max_bound=5.0, note="no delay or grace"
         ),
         "secure-4": bench.row("secure-4", "submissions per second, secure relative to open, 4 clients", unit="times", min_bound=0.5),
         "secure-64": bench.row("secure-64", "submissions per second, secure relative to open, 64 clients", unit="times", min_bound=0.5),
