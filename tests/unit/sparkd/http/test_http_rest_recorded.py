@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -144,8 +145,9 @@ def test_leader_json_matches_spark() -> None:
     entries = {entry["name"]: entry["body"] for entry in recorded("pages")}
     face = FakeMaster()
     face.tell(WorkerRegistered(WORKER))
+    local = DriverDescription("jvm", main_class="org.example.Main", properties={"spark.master": "local"})
     for size in (512, 700 * 1024, 512):
-        last = face.tell(SubmitDriver(0, DriverDescription("jvm", main_class="org.example.Main", memory_mb=size))).id
+        last = face.tell(SubmitDriver(0, replace(local, memory_mb=size))).id
     face.tell(report(last, state="FINISHED", seq=1, exit_code=0))
 
     async def talk(client: Client) -> None:

@@ -294,7 +294,7 @@ def test_new_leader_keeps_known_processes_and_kills_unknown_ones(known: bool) ->
 def test_drivers_are_followed_killed_and_never_started_twice() -> None:
     async def test(cluster: Cluster) -> None:
         await cluster.world.master()
-        worker = await cluster.worker()
+        worker = await cluster.worker(cores=12, memory=12288)
         keeps, ends, again = [await cluster.submit(supervise=supervise) for supervise in (False, False, True)]
         await worker.until(lambda: len(worker.drivers) == 3)
         assert worker.drivers[keeps].command.arguments[2] == "Main" and cluster.driver(keeps).state == "RUNNING"
@@ -315,7 +315,7 @@ def test_drivers_are_followed_killed_and_never_started_twice() -> None:
 
 def test_driver_is_requeued_after_a_worker_fault_but_not_after_a_missing_jar() -> None:
     async def test(cluster: Cluster) -> None:
-        worker = await cluster.worker()
+        worker = await cluster.worker(cores=12, memory=12288)
         first, second, long = [await cluster.submit() for _ in range(3)]
         await worker.until(lambda: len(worker.drivers) == 3)
         worker.end_driver(first, "ERROR", "java.nio.file.NoSuchFileException: /a.jar")
