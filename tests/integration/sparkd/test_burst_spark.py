@@ -66,18 +66,30 @@ def test_jobs_of_a_burst_run_concurrently_and_finish_once_through_a_failover(clu
         return {number for number in unreleased if (tmp_path / f"running-{number}").exists()}
 
     def describe() -> str:
-        return f"two jobs must run tasks at the same time; jobs with a task: {running()}; drivers: {[d['state'] for d in client.drivers()]}"
+        return f"jobs with a task: {running()}; drivers: {[d['state'] for d in client.drivers()]}"
 
     def release(numbers: set[int]) -> None:
         for number in numbers:
             (tmp_path / f"release-{number}").touch()
         unreleased.difference_update(numbers)
 
-    for pair in range(JOBS // 2):
-        until(lambda: len(running()) >= 2, MARGIN_S, describe)
-        if pair == 2:
-            kill_leader(cluster)
-        release(running())
+    def all_tasks_started() -> bool:
+        """Return whether each core that no driver holds runs a task. A very slow JVM start can admit a third driver."""
+        active = sum(row["state"] == "RUNNING" for row in client.drivers())
+        return len(running()) >= min(len(unreleased), 2 if active <= 2 else 1)
+
+    most_at_once = []
+    for jobs_left in (JOBS // 2, 0):
+        counts = []
+        while len(unreleased) > jobs_left:
+            until(all_tasks_started, MARGIN_S, describe)
+            batch = running()
+            counts.append(len(batch))
+            if jobs_left >= max(1, len(unreleased - batch)):
+                kill_leader(cluster)
+            release(batch)
+        most_at_once.append(max(counts))
+    assert most_at_once == [2, 2], "two jobs must run tasks at the same time, both before and after the failover"
 
     ended = [cluster.wait_driver(driver, "FINISHED", "FAILED", "KILLED", "ERROR", timeout_s=MARGIN_S) for driver in drivers]
     assert [(row["state"], row["attempt"]) for row in ended] == [("FINISHED", 1)] * JOBS
