@@ -35,7 +35,7 @@ QUEUE_KEYS = (
     Key(
         LIMITS,
         "whether each new driver and executor gets a memory limit, which the scheduler counts instead of the heap. "
-        f"Workers with {LAUNCHER} enforce the limit",
+        f"Only workers with {LAUNCHER} then get work",
         Field(Policy, "memory_limits"),
         v.boolean,
         M,

@@ -32,7 +32,7 @@ UNLIMITED = 2**31 - 1
 OWN = "sparkd"
 #: A worker feature, which the scheduler treats as a further placeholder version. Drivers with uploads request it.
 UPLOADS = "uploads"
-#: The features of a worker that runs each process as its owner, and of a worker that distinguishes a heap size from a memory limit.
+#: The features of a worker that runs each process as its owner, and of a worker that enforces memory limits.
 USERS, LIMITS = "users", "limits"
 
 

@@ -34,7 +34,7 @@ def register(cluster: ClusterState, event: WorkerRegistered, now: Now) -> None:
     """
     info = event.worker
     if cluster.policy.memory_limits and LIMITS not in info.features:
-        info = replace(info, ailment="it would use the memory limits as heap sizes; upgrade it to the masters' release of sparkd")
+        info = replace(info, ailment="it cannot enforce memory limits; run site.yml to upgrade it and to install the launcher")
     why = _validate(info) or _address_in_use(cluster, info)
     if cluster.policy.separate_users != (USERS in info.features):
         why = "masters and workers must agree on spark.sparkd.separateUsers, and need a release of sparkd that has this key"

@@ -31,6 +31,9 @@ cluster_secure: true
 # The logins of the web UI. By default, the operator admin gets the password in /etc/spark-master/admin.password on the masters.
 # spark_web_users:
 #   ada: {password: "{{ vault_ada_password }}", role: operator}
+# Give each of these users a secret and an account of their own, and limit the memory of jobs. See docs/users.md.
+# spark_separate_users: true
+# spark_job_limits: true
 
 # --- Recovery from a master failure ---
 

@@ -114,7 +114,7 @@ def test_an_older_worker_gets_no_work_with_a_limit():
     harness = limited()
     harness.add_worker("old")
     assert not harness.driver(harness.submit()).worker_id
-    assert "upgrade" in harness.cluster.workers["old"].set_aside
+    assert "cannot enforce" in harness.cluster.workers["old"].set_aside
 
 
 @pytest.mark.parametrize("separate", [False, True])
