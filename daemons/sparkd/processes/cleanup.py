@@ -64,7 +64,7 @@ def free_space(layout: Layout, active: Collection[ProcessRef], launcher: str = "
     running = {ref.owner for ref in list(active)}  # Read after the listing, because a process is active before it has a directory.
     # The shuffle service serves the files of a terminated executor until its application finishes.
     finished = [one for _, one in attempts if (owner := owner_of(one.parent.name)) not in running and not scratch.is_needed(layout, owner)]
-    sizes = {attempt: _usage(_directory(layout, attempt)) for attempt in finished}
+    sizes = {attempt: _usage(_directory(layout, attempt), launcher) for attempt in finished}
     need = next(filter(_total(sizes.values()).covers, needs), Space(0, 0))
     freed, removed = Space(0, 0), 0
     for attempt, size in sizes.items():
@@ -94,8 +94,11 @@ def _total(spaces: Collection[Space]) -> Space:
     return Space(sum(space.size for space in spaces), sum(space.inodes for space in spaces))
 
 
-def _usage(directory: Path) -> Space:
+def _usage(directory: Path, launcher: str) -> Space:
     """Return the space that removing a directory frees. A file with several hard links does not count."""
+    work = directory / job_dirs.WORK
+    if launcher and any(stat.S_ISDIR(found.st_mode) and ~found.st_mode & 0o050 for _, found in _entries(work)):
+        job_dirs.as_owner(launcher, work, "", "-false")  # This deletes nothing, but lets the worker read the job's private directories.
     return _total(
         [Space(found.st_blocks * 512, 1) for _, found in _entries(directory) if stat.S_ISDIR(found.st_mode) or found.st_nlink == 1]
     )
@@ -132,7 +135,7 @@ def _remove(layout: Layout, attempt: Path, why: str, launcher: str) -> bool:
     try:
         if directory.is_dir() and not directory.is_symlink():
             # A job of another account could replace a directory with a link, which chmod would follow.
-            for path, found in () if job_dirs.empty(launcher, directory / job_dirs.WORK) else _entries(directory):
+            for path, found in () if job_dirs.remove(launcher, directory / job_dirs.WORK) else _entries(directory):
                 if stat.S_ISDIR(found.st_mode) and ~found.st_mode & stat.S_IRWXU:  # Jobs can leave read-only directories.
                     path.chmod(stat.S_IRWXU)
             shutil.rmtree(directory)

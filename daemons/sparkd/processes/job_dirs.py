@@ -15,6 +15,7 @@ import contextlib
 import logging
 import os
 import pwd
+import shutil
 import stat
 import struct
 from collections.abc import Mapping, Sequence
@@ -23,6 +24,7 @@ from pathlib import Path
 from . import launcher_client
 from .files import Layout
 from .runs import Unit
+from .shim import LauncherError
 
 log = logging.getLogger(__name__)
 
@@ -79,10 +81,14 @@ def _account(directory: Path, access: int) -> int | None:
     return next((uid for tag, given, uid in entries if (tag, given) == (_USER, access)), None)
 
 
-async def delete(launcher: str, account: str, paths: Sequence[str], conditions: Sequence[str]) -> None:
-    """Delete, as `account`, everything below the absolute `paths` that meets find(1)'s `conditions`. A failure is only logged."""
-    # Jobs can leave read-only directories. The first pass repairs each of them before it descends.
-    repair = 'find "$0" -mindepth 1 -type d ! -perm -700 -exec chmod u+rwx {} ";"; exec find "$0" "$@" -delete'
+async def delete(launcher: str, account: str, paths: Sequence[str], conditions: Sequence[str]) -> bool:
+    """Delete, as `account`, everything below the absolute `paths` that meets find(1)'s `conditions`.
+
+    A failure is only logged. Return False if the launcher rejects the account.
+    """
+    # Jobs can leave read-only and private directories. The first pass repairs each of them, and its ACL mask, before it descends.
+    repair = 'find "$0" -mindepth 1 -type d ! -perm -750 -exec chmod u+rwx,g+rx {} ";"; exec find "$0" "$@" -delete'
+    accepted = True
     for path in paths:
         try:
             async with asyncio.timeout(REMOVAL_S):
@@ -90,21 +96,31 @@ async def delete(launcher: str, account: str, paths: Sequence[str], conditions: 
                 code, output = await launcher_client.run(Unit(launcher, account), argv, environment, Path("/"))
             why = output[-300:].decode(errors="replace") if code else ""
         except OSError as error:  # This includes TimeoutError.
-            why = str(error) or "timed out"
+            why, accepted = str(error) or "timed out", not isinstance(error, LauncherError) or error.host
         if why:
             log.warning("event=not_cleaned directory=%r account=%s why=%r", path, account, why)
+    return accepted
 
 
-def empty(launcher: str, directory: Path, only: str = "") -> bool:
-    """Delete the contents of a job's directory, or its entry `only`, as the job's account. This blocks, so call it in a thread.
-
-    Return whether the directory belongs to a job's account. If that account is gone, the worker can still delete the files that inherited
-    the default ACL.
-    """
-    uid = _account(directory, WRITE) if launcher else None
-    if uid is None:
-        return False
+def as_owner(launcher: str, directory: Path, entry: str, *conditions: str) -> bool:
+    """Run `delete` on an entry of a job's directory. Return False if no account can do so. This blocks, so call it in a thread."""
     with contextlib.suppress(KeyError):
-        if os.path.lexists(directory / only):
-            asyncio.run(delete(launcher, pwd.getpwuid(uid).pw_name, [str(directory / only)], () if only else ("-mindepth", "1")))
+        if launcher and (uid := _account(directory, WRITE)) is not None:
+            path, account = str(directory / entry), pwd.getpwuid(uid).pw_name
+            return not os.path.lexists(path) or asyncio.run(delete(launcher, account, [path], conditions))
+    return False
+
+
+def remove(launcher: str, directory: Path) -> bool:
+    """Remove a job's directory, whose contents the job's account deletes. Raises OSError. This blocks, so call it in a thread.
+
+    Return whether the directory belonged to an account. The worker must not traverse the files of an account that can still run jobs,
+    because shutil.rmtree blocks forever if a directory becomes a FIFO.
+    """
+    if not launcher or _account(directory, WRITE) is None:
+        return False
+    if as_owner(launcher, directory, "", "-mindepth", "1"):
+        directory.rmdir()
+    else:  # The user was removed. The worker can still delete the files that inherited the default ACL.
+        shutil.rmtree(directory)
     return True

@@ -42,6 +42,7 @@ PRIVATE_DIRECTORY = "/run/spark-job"
 CGROUPS = "/sys/fs/cgroup"
 REQUEST_BYTES, REQUEST_TIMEOUT_S = 8 * 2**20, 30.0
 SIGNALS = (signal.SIGTERM, signal.SIGCONT, signal.SIGKILL)
+KILL_ROUNDS = 250
 PR_SET_CHILD_SUBREAPER = 36
 
 
@@ -195,12 +196,15 @@ def respond(link: socket.socket, **fields: object) -> None:
 
 
 def supervise(link: socket.socket, pid: int, limits: Limits | None) -> None:
-    """Reap processes and pass on signals until no process is left."""
+    """Reap processes and pass on signals until no process is left, or until KILL_ROUNDS rounds after the client is gone.
+
+    A process that keeps forking can evade `signal_all`. The launcher must then exit, so that systemd kills the unit's cgroup.
+    """
     wakeup, wakeup_write = os.pipe2(os.O_NONBLOCK)
     signal.set_wakeup_fd(wakeup_write, warn_on_full_buffer=False)
     signal.signal(signal.SIGCHLD, lambda *_: None)
-    watched, interval_s = [wakeup, link.fileno(), *(limits.oom_events if limits else ())], 1.0
-    while True:
+    watched, interval_s, rounds = [wakeup, link.fileno(), *(limits.oom_events if limits else ())], 1.0, 0
+    while (rounds := rounds + (link.fileno() not in watched)) < KILL_ROUNDS:
         try:
             while (exited := os.waitpid(-1, os.WNOHANG))[0]:
                 if exited[0] == pid:
@@ -250,7 +254,10 @@ def launch(link: socket.socket, worker: str, group: str) -> tuple[int, Limits | 
     for fd in (errors_write, *fds):
         os.close(fd)
     # A successful exec closes the pipe. The client may give up first, for example if the directory is on a hanging file system.
-    if errors in select.select([errors, link.fileno()], [], [])[0] and (why := os.read(errors, 1000)):
+    while not (ready := select.select([errors, link.fileno()], [], [], 0.1)[0]):
+        if os.waitid(os.P_PID, pid, os.WSTOPPED | os.WNOHANG):  # Another job of the account suspended the child to delay the client.
+            break
+    if errors in ready and (why := os.read(errors, 1000)):
         raise ValueError(why.decode(errors="replace"))
     return pid, limits
 

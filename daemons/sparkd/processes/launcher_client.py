@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import dataclasses
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -14,6 +14,14 @@ from .runs import Unit
 from .shim import CHUNK, LauncherError, LauncherLink
 
 OUTPUT_BYTES = 8 * 2**20
+
+
+def in_own_thread(function: Callable[..., None], *arguments: object) -> asyncio.Future[None]:
+    """Call a function that waits for a job's account. A job can prolong that wait, so it must not use the worker's shared thread pool."""
+    thread = ThreadPoolExecutor(1)
+    future = asyncio.get_running_loop().run_in_executor(thread, function, *arguments)
+    thread.shutdown(wait=False)
+    return future
 
 
 async def run(unit: Unit, argv: Sequence[str], environment: Mapping[str, str], directory: Path | str) -> tuple[int, bytes]:
@@ -44,14 +52,12 @@ async def run(unit: Unit, argv: Sequence[str], environment: Mapping[str, str], d
                 pass
 
     loop.add_reader(reader, copy)
-    thread = ThreadPoolExecutor(1)  # A download can take minutes, so it must not occupy a thread of the worker's shared pool.
     try:
-        await asyncio.shield(loop.run_in_executor(thread, converse))
+        await asyncio.shield(in_own_thread(converse))
         for _ in range(OUTPUT_BYTES // CHUNK):
             copy()
     finally:
         link.kill()
-        thread.shutdown(wait=False)
         loop.remove_reader(reader)
         os.close(reader)
     if "code" not in link.state:

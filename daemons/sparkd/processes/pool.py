@@ -30,6 +30,7 @@ from .active_process import ActiveProcess, TerminationRequested
 from .files import Layout, cannot_write, directory_name, read_json
 from .host_health import HostHealth
 from .journal import Journal, JournaledProcess
+from .launcher_client import in_own_thread
 from .launching import security, staging
 from .launching.fetch_limits import FetchError
 from .launching.launch import HostLaunchError, LaunchError
@@ -116,7 +117,7 @@ class Pool:
     async def _remove_scratch_if_unused(self, app_id: str) -> None:
         if app_id in self._finished_apps and not any(ref.owner == app_id for ref in self.active):
             self._finished_apps.discard(app_id)
-            await asyncio.to_thread(scratch.remove, self.layout, app_id, self.settings.launcher)
+            await in_own_thread(scratch.remove, self.layout, app_id, self.settings.launcher)
 
     async def _launch(self, process: ActiveProcess) -> None:
         known = self.current(process.ref)
@@ -595,7 +596,7 @@ class Pool:
             await self._clean_after(process.ref, process.run_as)
         if process.ref.kind == "driver":
             directory = self.layout.process(process.ref.owner, process.ref.number)
-            await asyncio.to_thread(staging.remove_downloads, directory, self.settings.launcher)
+            await in_own_thread(staging.remove_downloads, directory, self.settings.launcher)
 
     async def _clean_after(self, ref: ProcessRef, run_as: RunAs | None) -> None:
         """Remove a terminated executor's files, except those that the shuffle service still serves."""

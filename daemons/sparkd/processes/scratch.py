@@ -152,8 +152,8 @@ def _remove(layout: Layout, control: Path, launcher: str) -> None:
                 path.rename(gone)
             if not gone.is_dir():
                 continue
-            job_dirs.empty(launcher, gone)
-            shutil.rmtree(gone)
+            if not job_dirs.remove(launcher, gone):
+                shutil.rmtree(gone)
             log.info("event=local_dir_removed directory=%s", path)
         except (OSError, RecursionError) as error:
             failed = True

@@ -143,7 +143,7 @@ async def with_files(description: DriverDescription, directory: Path, hadoop: Ha
 
 def remove_downloads(directory: Path, launcher: str = "") -> None:
     """Delete the packages and archives of a driver that has ended. They can be much larger than its logs."""
-    if not job_dirs.empty(launcher, directory / job_dirs.WORK, DOWNLOADS):
+    if not job_dirs.as_owner(launcher, directory / job_dirs.WORK, DOWNLOADS):
         shutil.rmtree(directory / DOWNLOADS, ignore_errors=True)
 
 

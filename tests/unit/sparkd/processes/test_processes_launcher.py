@@ -10,6 +10,8 @@ import os
 import pwd
 import signal
 import socket
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -64,6 +66,45 @@ def test_a_peer_other_than_the_worker_is_rejected():
     other = next(entry.pw_name for entry in pwd.getpwall() if entry.pw_uid != os.geteuid())
     with ours, theirs, pytest.raises(real.HostError, match=f"only from the account {other}"):
         real.receive(theirs, other)
+
+
+def served(directory: Path, patch: str) -> tuple[subprocess.Popen[bytes], shim.LauncherLink]:
+    """Start `sleep` in a launcher with replaced functions, and return after its first response."""
+    program = f"""
+import os, pwd, signal, socket
+from sparkd.processes import launcher
+own = pwd.getpwuid(os.geteuid())
+launcher.job_account, launcher.become = lambda *_: (own, []), lambda *_: None
+{patch}
+listener = socket.socket(fileno=0)
+launcher.serve(listener.accept()[0], own.pw_name, "")
+"""
+    request = {**dataclasses.asdict(Unit("")), "argv": ["sleep", "600"], "environment": PATH, "directory": "/"}
+    with socket.socket(socket.AF_UNIX) as listener, (directory / "output").open("wb") as output:
+        listener.bind(address := f"\0{directory.name}-{os.getpid()}")
+        listener.listen()
+        process, link = subprocess.Popen([sys.executable, "-c", program], stdin=listener.fileno()), shim.LauncherLink(address)
+        link.start(request, [output.fileno()] * 2)
+    return process, link
+
+
+def test_the_launcher_leaves_a_process_that_evades_its_signals_to_systemd(tmp_path):
+    process, link = served(tmp_path, "launcher.signal_all, launcher.KILL_ROUNDS = lambda _: None, 3")
+    (survivor,) = (pid for pid, _ in shim.descendants() if int(shim.stat_fields(pid)[1]) == process.pid)
+    try:
+        link.socket.close()
+        assert process.wait(30) == 0
+    finally:
+        os.kill(survivor, signal.SIGKILL)
+
+
+def test_a_command_that_is_suspended_before_its_exec_does_not_delay_the_client(tmp_path):
+    process, link = served(tmp_path, "launcher.become = lambda *_: os.kill(os.getpid(), signal.SIGSTOP)")
+    with link.socket:
+        link.kill()
+        while link.receive():
+            pass
+    assert (process.wait(30), link.state["code"]) == (0, -signal.SIGKILL)
 
 
 async def test_a_short_command_gets_private_files_and_leaves_no_process(launcher, tmp_path):

@@ -30,6 +30,7 @@ from sparkd.processes.launching.fetch_limits import FetchError
 from sparkd.processes.launching.launch import HostLaunchError, LaunchError
 from sparkd.processes.prepare import Preparer
 from sparkd.processes.runs import PRIVATE_DIRECTORY, ShimSpec, Unit
+from sparkd.processes.shim import LauncherError
 from sparkd.rpc.spark import codec
 from sparkd.rpc.spark import messages as sm
 from sparkd.settings import SparkAuth, WorkerSettings
@@ -208,6 +209,33 @@ def test_the_owner_removes_its_files(host: Host, monkeypatch: pytest.MonkeyPatch
         assert cleanup.clean(host.layout, (), 0, time.time() + 1, host.launcher.socket) == 1
     assert not left and not any(map(Path.exists, places)) and host.private.exists()
     assert not list((host.root / "secrets").iterdir()) and not list(host.layout.runs.iterdir())
+
+
+@pytest.mark.parametrize(("error", "removed"), [(TimeoutError(), False), (LauncherError("not in the group", host=False), True)])
+def test_the_worker_traverses_only_the_files_of_a_removed_user(
+    host: Host, monkeypatch: pytest.MonkeyPatch, error: OSError, removed: bool
+) -> None:
+    spec = host.order(application())
+    files = [spec.working_directory / "f", Path(spec.environment["SPARK_EXECUTOR_DIRS"], "f")]
+    assert can(ALICE, f"touch {files[0]} {files[1]}")
+
+    async def run(*_: object) -> None:
+        raise error
+
+    monkeypatch.setattr(launcher_client, "run", run)
+    scratch.remove(host.layout, "app-1", host.launcher.socket)
+    assert cleanup.clean(host.layout, (), 0, time.time() + 1, host.launcher.socket) == removed
+    assert len(list(host.root.rglob("f"))) == (0 if removed else 2)
+
+
+def test_a_private_directory_becomes_measurable_when_space_is_low(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+    work = host.order(application()).working_directory
+    assert can(ALICE, f"mkdir -p {work}/a/b; touch {work}/a/b/f; chmod 700 {work}/a/b {work}/a")
+    scratch.over(host.layout, "app-1")
+    monkeypatch.setattr(cleanup, "_needs", lambda _: [cleanup.Space(2**60, 0)])
+    assert [cleanup.free_space(host.layout, (), host.launcher.socket) for _ in range(2)] == [0, 0]
+    assert len(host.launcher.requests()) == 1 and (work / "a/b/f").exists() and not can(BOB, f"ls {work}/a")
+    assert [(work / name).stat().st_mode & 0o777 for name in ("a", "a/b")] == [0o750] * 2  # The group bits are the ACL mask.
 
 
 def test_the_owner_removes_files_that_the_shuffle_service_does_not_serve(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:

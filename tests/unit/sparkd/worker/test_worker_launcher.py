@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+import asyncio
 import dataclasses
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 from worker_harness import Master, command, ref, settings, shell, until, working
 
 from sparkd.core.values import DriverDescription, ProcessRef, ProcessReport
-from sparkd.processes import host_health, restart_policy, sampling
+from sparkd.processes import host_health, restart_policy, sampling, scratch
 from sparkd.processes.active_process import ActiveProcess
+from sparkd.processes.launching import staging
 from sparkd.processes.supervise import Exit
 
 
@@ -38,6 +42,26 @@ async def test_a_supervised_driver_restarts_in_a_new_unit(launcher, tmp_path):
         await master.registered()
         master.launch(shell(f"test -e {tmp_path}/ran || {{ touch {tmp_path}/ran; exit 1; }}", supervise=True))
         assert (await master.report("FINISHED")).runs == len(launcher.requests()) == 2
+    await master.stop()
+
+
+async def test_suspended_removals_do_not_delay_other_launches(launcher, tmp_path, monkeypatch):
+    resumed, suspended = threading.Event(), []
+    for module, name in ((scratch, "remove"), (staging, "remove_downloads")):
+        monkeypatch.setattr(module, name, lambda *_: suspended.append(1) or resumed.wait())
+    asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+    master = await Master().start()
+    async with working(settings(tmp_path, master.port, launcher=launcher.socket)) as worker:
+        try:
+            await master.registered()
+            forgetting = asyncio.create_task(worker._pool.forget_application("app-1"))
+            master.launch(command("true"))
+            await until(lambda: len(suspended) == 2)
+            master.launch(command("true"), ref(2))
+            await master.report("FINISHED", ref(2))
+        finally:
+            resumed.set()
+        await forgetting
     await master.stop()
 
 
