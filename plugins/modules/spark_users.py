@@ -105,7 +105,8 @@ def main() -> None:
     try:
         accounts = [job_accounts.Account(**entry) for entry in given["accounts"]]
         accounts = job_accounts.usable(host, accounts, given["daemons"], given["required"])
-        commands = [command for account in accounts if account.uid for command in job_accounts.creation(host, account, given["retired"])]
+        commands = job_accounts.locking(host, given["retired"])
+        commands += [command for account in accounts if account.uid for command in job_accounts.creation(host, account, given["retired"])]
         commands += job_accounts.memberships(host, accounts, given["group"], given["submit_group"], given["spark_user"])
         commands += (
             [["userdel", user.pw_name] for user in pwd.getpwall() if user.pw_gecos == job_accounts.COMMENT] if given["purge"] else []

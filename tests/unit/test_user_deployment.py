@@ -289,6 +289,13 @@ def test_an_account_is_created_once_and_never_takes_over_an_id_or_a_name() -> No
             programs(name, uid)
 
 
+def test_only_the_created_account_of_a_removed_user_is_locked_once() -> None:
+    ((*command, shell, name),) = job_accounts.locking(host(), [1000, 70001, 70002])
+    assert (command, name) == (["usermod", "--expiredate", "1", "--shell"], "spark-ada")
+    locked = pwd.struct_passwd((name, "x", 70001, 70001, COMMENT, "", shell))
+    assert job_accounts.locking(job_accounts.Host(lambda _: locked, host().group, host().groups_of), [70001]) == []
+
+
 def test_a_removed_account_leaves_the_jobs_group_and_a_users_account_leaves_the_submit_group() -> None:
     assert job_accounts.memberships(host(), [Account("ada", "spark-ada", 70001)], "jobs", "submit", "spark") == []
     assert job_accounts.memberships(host(), [Account("mia", "mover")], "jobs", "submit", "spark") == [

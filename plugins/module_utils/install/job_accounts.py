@@ -10,6 +10,7 @@ from pwd import struct_passwd
 #: The passwd comment that identifies the accounts that this project creates.
 COMMENT = "Apache Spark job account"
 HOMES = "/var/lib/spark-users"
+NO_LOGIN = "/usr/sbin/nologin"
 
 Command = list[str]
 
@@ -59,6 +60,12 @@ def creation(host: Host, account: Account, retired: Collection[int]) -> list[Com
         home = ["--create-home", "--home-dir", f"{HOMES}/{name}", "--key", "HOME_MODE=0700", "--key", "UMASK=077"]
         commands.append(["useradd", *identity, *home, "--shell", "/bin/bash", name])
     return commands
+
+
+def locking(host: Host, retired: Collection[int]) -> list[Command]:
+    """Return the commands that disable the created accounts of removed users, because a job can install an ssh key in its home."""
+    users = [user for user in map(host.user, retired) if user and user.pw_gecos == COMMENT and user.pw_shell != NO_LOGIN]
+    return [["usermod", "--expiredate", "1", "--shell", NO_LOGIN, user.pw_name] for user in users]
 
 
 def usable(host: Host, accounts: Sequence[Account], daemons: Collection[str], required: bool) -> list[Account]:
