@@ -44,7 +44,7 @@ def share(directory: Path, uid: int, access: int, group: int | None = None, inhe
     """
     directory.mkdir(mode=0o700, exist_ok=True)
     groups = {} if group is None else {group: READ if inherit else ENTER}
-    os.setxattr(directory, _ACCESS, _acl({uid: access}, groups))
+    os.setxattr(directory, _ACCESS, _acl({uid: access}, groups), follow_symlinks=False)
     if inherit:
         os.setxattr(directory, _DEFAULT, _acl({uid: access, os.geteuid(): WRITE}, groups))
 
@@ -61,7 +61,7 @@ def close_older_directories(layout: Layout) -> None:
         with contextlib.suppress(FileNotFoundError):
             found = path.lstat()
             of_a_job = path.name.startswith(("app-", "driver-")) or (layout.runs / path.name).exists()
-            if of_a_job and stat.S_ISDIR(found.st_mode) and found.st_uid == os.geteuid() and _account(path, READ) is None:
+            if of_a_job and stat.S_ISDIR(found.st_mode) and found.st_uid == os.geteuid() and uid_of(path, READ) is None:
                 path.chmod(0o700)
 
 
@@ -72,9 +72,11 @@ def allow_entering(root: Path) -> None:
         root.chmod(0o711)
 
 
-def _account(directory: Path, access: int) -> int | None:
+def uid_of(directory: Path, access: int) -> int | None:
     """Return the uid to which `share` gave this access to a directory, or None."""
     try:
+        if directory.lstat().st_uid != os.geteuid():  # In a scratch root such as /tmp, a job can take the name of a removed directory.
+            return None
         entries = _ENTRY.iter_unpack(os.getxattr(directory, _ACCESS, follow_symlinks=False)[len(_VERSION) :])
     except OSError:
         return None
@@ -105,7 +107,7 @@ async def delete(launcher: str, account: str, paths: Sequence[str], conditions: 
 def as_owner(launcher: str, directory: Path, entry: str, *conditions: str) -> bool:
     """Run `delete` on an entry of a job's directory. Return False if no account can do so. This blocks, so call it in a thread."""
     with contextlib.suppress(KeyError):
-        if launcher and (uid := _account(directory, WRITE)) is not None:
+        if launcher and (uid := uid_of(directory, WRITE)) is not None:
             path, account = str(directory / entry), pwd.getpwuid(uid).pw_name
             return not os.path.lexists(path) or asyncio.run(delete(launcher, account, [path], conditions))
     return False
@@ -117,7 +119,7 @@ def remove(launcher: str, directory: Path) -> bool:
     Return whether the directory belonged to an account. The worker must not traverse the files of an account that can still run jobs,
     because shutil.rmtree blocks forever if a directory becomes a FIFO.
     """
-    if not launcher or _account(directory, WRITE) is None:
+    if not launcher or uid_of(directory, WRITE) is None:
         return False
     if as_owner(launcher, directory, "", "-mindepth", "1"):
         directory.rmdir()

@@ -87,7 +87,8 @@ def share(layout: Layout, settings: WorkerSettings, ref: ProcessRef, dirs: Seque
         fd, temporary = tempfile.mkstemp(prefix=".", dir=file.parent)
         with os.fdopen(fd, "w", encoding="utf-8") as out:
             os.fchmod(fd, 0o640)  # The directory is setgid, so the file has the service's group.
-            out.write("\n".join((secret, *map(os.path.realpath, directories(layout, ref.owner)))))
+            own = (os.path.realpath(path) for path in directories(layout, ref.owner) if job_dirs.uid_of(path, job_dirs.WRITE) == uid)
+            out.write("\n".join((secret, *own)))
         Path(temporary).replace(file)
 
 

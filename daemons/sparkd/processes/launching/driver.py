@@ -110,7 +110,7 @@ async def prepare_as_owner(request: Request, unit: Unit) -> launch.Launch:
         why = "" if last.startswith(b"{") else f": {last[-300:].decode(errors='replace')}"  # A truncated response contains secrets.
         raise LaunchError(f"the driver's preparation as {unit.account} gave no valid result (exit code {code}){why}") from None
     if (plan := response.plan) is None:
-        raise (FetchError if response.fetch_failed else LaunchError)(response.error)
+        raise (FetchError if response.fetch_failed else LaunchError)(response.error.encode(errors="replace").decode())
     if not plan.argv or not all(map(_FILE_NAME.fullmatch, plan.files)):
         raise LaunchError(f"the driver's preparation as {unit.account} gave an invalid command")
     launch.check(plan.argv, plan.environment)

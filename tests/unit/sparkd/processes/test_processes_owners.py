@@ -22,7 +22,7 @@ from fake_launcher import FakeLauncher
 from gateway_harness import BACKEND, LINES, described, submission
 
 from sparkd.core.values import ApplicationDescription, DriverDescription, ProcessRef, ProcessReport, RunAs, Upload
-from sparkd.processes import cleanup, launcher_client, scratch, shuffle_files
+from sparkd.processes import cleanup, job_dirs, launcher_client, scratch, shuffle_files
 from sparkd.processes.active_process import ActiveProcess
 from sparkd.processes.files import Layout
 from sparkd.processes.launching import staging
@@ -149,6 +149,24 @@ def test_who_can_access_an_executors_files(host: Host) -> None:
     assert (host.root / "secrets/app-1").read_text().split("\n") == [AS_ALICE.secret, local]
 
 
+def test_a_job_cannot_take_the_name_of_a_removed_scratch_directory(host: Host) -> None:
+    (host.root / "scratch").mkdir()
+    (host.root / "scratch").chmod(0o1777)
+    old = Path(host.order(application()).environment["SPARK_EXECUTOR_DIRS"])
+    old.rmdir()
+    old.symlink_to(host.private.parent)
+    with pytest.raises(HostLaunchError):
+        host.order(application())
+    assert not can(ALICE, f"ls {host.private.parent}")
+    old.unlink()
+    new = host.order(application()).environment["SPARK_EXECUTOR_DIRS"]
+    job_dirs.share(old, ALICE, job_dirs.WRITE)
+    os.chown(old, BOB, BOB)
+    scratch.share(host.layout, host.settings, EXECUTOR, [new], ALICE, "s")
+    assert (host.root / "secrets/app-1").read_text().split("\n") == ["s", new]
+    assert not job_dirs.as_owner(host.launcher.socket, old, "") and not host.launcher.requests()
+
+
 def test_a_driver_is_prepared_by_its_owner(host: Host) -> None:
     (host.root / "a.jar").write_text("jar")
     sent = replace(submission().driver_description, jar_url=str(host.root / "a.jar"))
@@ -189,6 +207,15 @@ def test_a_forged_preparation_fails_the_launch(host: Host, monkeypatch: pytest.M
 
     monkeypatch.setattr(launcher_client, "run", run)
     with pytest.raises(LaunchError, match="the driver's preparation as"):
+        host.order(DriverDescription("command", argv=("true",)))
+
+
+def test_a_forged_error_cannot_contain_a_lone_surrogate(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def run(*_: object) -> tuple[int, bytes]:
+        return 0, rb'{"error": "a\ud800"}'
+
+    monkeypatch.setattr(launcher_client, "run", run)
+    with pytest.raises(LaunchError, match=r"^a\?$"):
         host.order(DriverDescription("command", argv=("true",)))
 
 
