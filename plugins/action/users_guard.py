@@ -24,14 +24,15 @@ class ActionModule(HostAction):
         variables, hostvars = self.variables, self.task_vars["hostvars"]
         masters, after = variables["cluster_masters"], variables["__sparkd_secrets"]["users"]
         before = [found.get("users", "") for found in variables["__sparkd_masters"]]
+        if problem := variables["__sparkd_secrets"]["problem"]:
+            raise ValueError(f"{problem} No user was changed.")
         user_changes.require_masters(before, after, [host for host in masters if host not in variables["ansible_play_hosts"]])
         pages = [hostvars.raw_get(host).get("__preflight_host", {}).get("facts", {}).get("master") or {} for host in masters]
         switching = self.task_vars.get("__preflight_verdict", {}).get("switch", False)
-        if loss := user_changes.lost_work(user_changes.revoked(before, after, only_removed=switching), pages):
+        work = user_changes.lost_work(user_changes.revoked(before, after, only_removed=switching), pages)
+        if loss := f"{user_changes.emptied(before, after)} {work}".strip():
             if not (variables["accept_application_loss"] or self._task.check_mode):
-                raise ValueError(
-                    f"{loss} No user was changed. Wait until it finishes, or accept the loss with -e accept_application_loss=true"
-                )
+                raise ValueError(f"{loss} No user was changed. To accept the loss, run again with -e accept_application_loss=true")
             Display().warning(loss)
         if warning := user_changes.connect_warning(before, after):
             Display().warning(warning)

@@ -91,7 +91,9 @@ def sparkd_secure_set(
     def existing(name: str) -> str:
         return next((host[name] for host in known if host.get(name)), "")
 
-    spark = str(given.get("spark") or ("" if "spark" in rotate else existing("spark")) or secrets.token_urlsafe(LENGTH_BYTES))
+    # A retired secret is discarded, so that it stays invalid if the user `shared` returns or if separate users are turned off.
+    discard = "spark" in rotate or (built_in and not built_in["shared"] and user_registry.accepts_shared(existing("users")))
+    spark = str(given.get("spark") or ("" if discard else existing("spark")) or secrets.token_urlsafe(LENGTH_BYTES))
     has_logins = bool(users.keys() - (web_logins.BUILT_IN.keys() if built_in else set()))
     admin = "" if has_logins else str(given.get("admin") or existing("admin") or secrets.token_urlsafe(18))
     logins = web_logins.logins({**users, **({"admin": {"password": admin, "role": "operator"}} if admin else {})}, bool(built_in))
@@ -127,13 +129,13 @@ def sparkd_secure_files(chosen: Mapping[str, Any], host: Mapping[str, Any]) -> l
         file(f"{private}/rest.keys", chosen["rest_keys"], host["master_group"]),
         file(f"{private}/rest.key", chosen["rest"], host["master_group"]),
         file(f"{private}/zookeeper.secret", chosen["zookeeper"], host["master_group"]),
-        # The registry precedes the users file, so that an interrupted run loses no number that is in use.
+        # These files precede the users file, so that an interrupted run keeps no retired secret and loses no number that is in use.
+        file(f"{private}/spark.secret", chosen["spark"]),
         *([file(f"{private}/user-registry.json", chosen["registry"])] if chosen.get("registry") else []),
         *([file(f"{private}/shared-secrets.json", chosen["shared_secrets"])] if chosen.get("shared_secrets") else []),
         file(f"{private}/users", chosen["users"], host["master_group"]),
         # The status warns until the secrets in this file are replaced. Later runs leave the file unchanged.
         *([file(f"{private}/open-secrets.json", chosen["open_secrets"])] if chosen.get("open_secrets") else []),
-        file(f"{private}/spark.secret", chosen["spark"]),
         file(f"{private}/admin.password", chosen["admin"]),
         # This file comes last, because the module sparkd_secrets treats the directory as complete if the file exists.
         file(f"{private}/cluster.secret", chosen["cluster"], host["master_group"]),

@@ -74,7 +74,9 @@ def private_files(directory: Path, accounts: Sequence[job_accounts.Account], con
     plan.append(Wanted(directory, "directory", mode=0o755) if accounts else Wanted(directory, "absent"))
     for account in accounts:
         plan.append(Wanted(directory / account.name, "directory", mode=0o755))
-        access: dict[str, Any] = {"owner": account.name, "group": account.readers or "root", "mode": 0o440 if account.readers else 0o400}
+        # Root and the submit group run spark-submit with the files of created accounts, so the accounts' jobs must not change them.
+        access: dict[str, Any] = {"group": account.name, "mode": 0o440} if account.uid else {"owner": account.name, "mode": 0o400}
+        access["readers"] = (account.readers,) if account.readers else ()
         for name, text in content["files"][account.name].items():
             start = content["defaults"] if name == "spark-defaults.conf" else ""
             plan.append(Wanted(directory / account.name / name, "file" if text else "absent", start + text, secret=True, **access))

@@ -9,8 +9,8 @@ DOCUMENTATION = r"""
 module: users_guard
 short_description: Verify that the separate users may change
 description:
-  - Fails if the users file changes while a master is not in the run.
-  - Fails if a user with running work loses a secret or an account, unless C(accept_application_loss) is true.
+  - Fails if the users file changes while a master is not in the run, if it is too large, or if a generation is lowered.
+  - Fails if a user with running work loses a secret or an account, or if no user remains, unless C(accept_application_loss) is true.
   - Reads the results of preflight and of the C(sparkd) role's earlier tasks.
 options:
   accounts:

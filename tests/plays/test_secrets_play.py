@@ -177,3 +177,8 @@ def test_a_user_is_removed_only_from_all_masters_and_with_consent(tmp_path: Path
     assert code != 0 and "app-1 (ada)" in output and "app-2" not in output and users == first, output
     code, output, users = deploy(["bob"], "-e", "accept_application_loss=true")
     assert code == 0 and set(users.split()) - set(first.split()) == {"ada::removed"}, output
+    code, output, kept = deploy([])
+    assert code != 0 and "spark_web_users is empty" in output and kept == users, output
+    (tmp_path / "large.json").write_text(json.dumps({"spark_web_users": {"bob": {"role": "submitter", "queues": ["q" * 2**20]}}}))
+    code, output, kept = deploy([], "-e", f"@{tmp_path}/large.json")
+    assert code != 0 and "the masters read only" in output and kept == users, output[-2000:]

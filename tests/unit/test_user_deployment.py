@@ -71,6 +71,36 @@ def test_a_change_replaces_only_the_secrets_that_it_names() -> None:
     assert parse(deploy(first, shared=False)["users"]).removed == {"shared"}
 
 
+def test_a_generation_cannot_be_lowered_until_its_user_is_removed() -> None:
+    first = deploy()
+    raised = deploy(first, USERS | {"ada": SUBMITTER | {"generation": 2}})
+    assert not raised["problem"] and deploy(raised, USERS | {"ada": SUBMITTER | {"generation": 2}}) == raised
+    for given in ({}, {"registry": first["registry"]}):
+        assert "ada: generation is 0, but it was 2" in deploy(raised, USERS, (), True, **given)["problem"]
+    assert not deploy(deploy(raised, {"bob": SUBMITTER}))["problem"]
+
+
+def test_a_users_file_that_the_masters_would_truncate_is_a_problem() -> None:
+    assert "the masters read only 1048576" in deploy(users={"ada": SUBMITTER | {"queues": ["q" * 2**20]}})["problem"]
+
+
+@pytest.mark.parametrize("shared", [True, None])
+def test_a_retired_shared_secret_never_becomes_valid_again(shared: bool | None) -> None:
+    first = deploy(users={"vic": {}}, shared=shared)
+    retired = deploy(first, shared=False)
+    assert deploy(retired, shared=False)["spark"] == retired["spark"] != first["spark"]
+    assert deploy(retired, {"vic": {}}, shared=shared)["spark"] == retired["spark"]
+
+
+def test_only_the_removal_of_all_listed_users_is_reported_as_an_empty_inventory() -> None:
+    def emptied(old: Any, new: Any) -> str:
+        first = deploy(users=old)
+        return str(user_changes.emptied([first["users"]], deploy(first, new)["users"]))
+
+    assert "all 2 users" in emptied(USERS, {})
+    assert not emptied(USERS, {"bob": SUBMITTER}) and not emptied({}, USERS)
+
+
 def test_an_entry_for_a_built_in_user_does_not_remove_the_login_admin() -> None:
     users = parse(deploy(users={"shared": {"queues": ["etl"]}})["users"]).users
     assert users["shared"].queues == ("etl",) and users["admin"].password_hash and users["admin"].account == "spark-admin"
@@ -174,9 +204,9 @@ def test_a_revocation_lists_the_work_of_that_user_and_needs_all_masters(change: 
 
 def test_a_former_connect_client_causes_a_warning_until_the_token_changes() -> None:
     first = deploy()
-    changes = (USERS, {"ada": SUBMITTER}, {"spark-connect": {"generation": 1}})
+    changes = (USERS, {"ada": SUBMITTER}, {"spark-connect": {"generation": 1}}, {"bob": USERS["bob"] | {"generation": 1}})
     warnings = [user_changes.connect_warning([first["users"]], deploy(first, users)["users"]) for users in changes]
-    assert ["that bob had" in warning for warning in warnings] == [False, True, False]
+    assert ["that bob had" in warning for warning in warnings] == [False, True, False, True]
 
 
 def test_a_bundle_has_only_the_secrets_of_its_user() -> None:
@@ -217,7 +247,6 @@ def test_private_files_hold_only_their_users_credentials(tmp_path: Path) -> None
         "spark_group",
         "spark_master_user",
         "zookeeper_user",
-        "cluster_shuffle_user",
         "cluster_is_worker",
     )
     variables = {"__sparkd_secrets": chosen, "spark_users_first_uid": 70000, "spark_submit_group": "submit"}
@@ -229,9 +258,12 @@ def test_private_files_hold_only_their_users_credentials(tmp_path: Path) -> None
     assert plan["spark-gone"].state == plan["ada/connect.env"].state == "absent"
     assert plan["ada/spark-defaults.conf"].content == f"a b\nspark.authenticate.secret {secrets(chosen)['ada']}\n"
     assert plan["spark-bob/connect.env"].content == "token"
-    assert [(file.owner, file.group, file.mode) for file in (plan["ada/token"], plan["spark-shared/token"])] == [
-        ("ada", "root", 0o400),
-        ("spark-shared", "submit", 0o440),
+    # Other accounts run spark-submit with the files of spark-shared and spark-ha, so those accounts must not own their files.
+    files = (plan[f"{account}/spark-defaults.conf"] for account in ("ada", "spark-shared", "spark-ha"))
+    assert [(file.owner, file.group, file.mode, file.readers) for file in files] == [
+        ("ada", "root", 0o400, ()),
+        ("root", "spark-shared", 0o440, ("submit",)),
+        ("root", "spark-ha", 0o440, ()),
     ]
     key = base64.urlsafe_b64decode(chosen["rest"] + "==")
     identity = auth.read_listed((plan["ada/token"].content or "").strip(), key, parse(chosen["users"])).identity

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import one_line
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.web_logins import BUILT_IN
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import users as users_file
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import CONNECT, CONNECT_USER, runs_as
 
@@ -32,13 +33,24 @@ def revoked(before: Sequence[str], after: str, only_removed: bool = False) -> se
     return {user.name for user in old if user.name not in new or (not only_removed and new[user.name] != (user.secret, user.account))}
 
 
+def emptied(before: Sequence[str], after: str) -> str:
+    """Describe a change that removes all listed users, or return an empty string. A missing inventory file causes such a change."""
+    unlisted = {*BUILT_IN, "admin"}
+    if users_file.parse(after).users.keys() <= unlisted and (names := sorted(revoked(before, after) - unlisted)):
+        return (
+            f"spark_web_users is empty, so this run removes all {len(names)} users, such as {names[0]}. Their secrets and uids cannot be "
+            "restored. Check that the inventory is complete."
+        )
+    return ""
+
+
 def connect_warning(before: Sequence[str], after: str) -> str:
-    """Return a warning if a user loses the grant `connect` while the Connect token, which all its clients share, stays valid."""
+    """Return a warning if a user loses the grant `connect` or a secret while the Connect token, which all clients share, stays valid."""
     new = users_file.parse(after).users
     for old in (users_file.parse(text).users for text in set(before)):
         if CONNECT_USER in old.keys() & new.keys() and old[CONNECT_USER].secret == new[CONNECT_USER].secret:
-            granted = {name for name, user in old.items() if CONNECT in user.grants}
-            if names := granted - {name for name, user in new.items() if CONNECT in user.grants}:
+            granted = {name: user.secret for name, user in old.items() if CONNECT in user.grants}
+            if names := [name for name, _ in granted.items() - {(one.name, one.secret) for one in new.values() if CONNECT in one.grants}]:
                 return (
                     f"The Spark Connect token that {', '.join(sorted(names))} had is still valid. To replace it, which restarts the "
                     f"Connect servers, add `{CONNECT_USER}: {{generation: N}}` to spark_web_users with a higher N, and run site.yml."

@@ -13,6 +13,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import CONNECT, SHARED_USER
 
 Variables = Mapping[str, Any]
+_DAEMONS = ("spark_user", "spark_group", "spark_master_user", "zookeeper_user")
 
 
 def locations(variables: Variables) -> dict[str, Any]:
@@ -40,10 +41,7 @@ def arguments(variables: Variables, defaults: str = "", connect: str = "") -> di
         "accounts": accounts,
         "retired": [first + number for number in sorted(registry.retired)],
         "required": variables["cluster_is_worker"],
-        "daemons": [
-            variables[name] for name in ("spark_user", "spark_group", "spark_master_user", "zookeeper_user", "cluster_shuffle_user")
-        ]
-        + [web_logins.SHUFFLE_ACCOUNT],
+        "daemons": [*(variables[name] for name in _DAEMONS), web_logins.SHUFFLE_ACCOUNT],
         "submit_group": variables["spark_submit_group"],
         # The text is sent once, because a copy for each of 1,000 users would be megabytes. Ansible would mask each value of a mapping.
         "content": json.dumps({"defaults": defaults, "files": private}),

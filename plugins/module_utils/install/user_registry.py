@@ -16,24 +16,30 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import web_logins
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import users as users_file
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.files import FILE_LIMIT
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import CONNECT_USER, PLAYBOOK_USER, SHARED_USER
 
 
 @dataclass(frozen=True)
 class Registry:
-    """A user's number is an index in `names`, and `retired` has the numbers of removed users. Both only grow."""
+    """A user's number is an index in `names`, and `retired` has the numbers of removed users.
+
+    `generations` has each pair of a number and a generation above 0 that was deployed. All three only grow.
+    """
 
     key: str = field(repr=False)
     names: tuple[str, ...] = ()
     retired: frozenset[int] = frozenset()
+    generations: frozenset[tuple[int, int]] = frozenset()
 
     @classmethod
     def parse(cls, text: str) -> Registry:
         """Return the registry in a JSON text. Raises ValueError."""
         try:
             found = json.loads(text)
-            return cls(str(found["key"]), tuple(map(str, found["names"])), frozenset(map(int, found["retired"])))
-        except (ValueError, KeyError, TypeError):
+            generations = frozenset((int(number), int(generation)) for number, generation in found.get("generations", ()))
+            return cls(str(found["key"]), tuple(map(str, found["names"])), frozenset(map(int, found["retired"])), generations)
+        except (ValueError, KeyError, TypeError, AttributeError):
             raise ValueError(
                 "The user registry (sparkd_user_registry, or user-registry.json in a master's secrets) is damaged. "
                 "Copy the file from another master, or delete it and run ansible-playbook site.yml -e @BACKUP."
@@ -41,7 +47,7 @@ class Registry:
 
     def text(self) -> str:
         """Return the registry as JSON."""
-        return json.dumps({"key": self.key, "names": self.names, "retired": sorted(self.retired)})
+        return json.dumps({"key": self.key, "names": self.names, "retired": sorted(self.retired), "generations": sorted(self.generations)})
 
     def numbers(self) -> dict[str, int]:
         """Return the number of each current user."""
@@ -51,7 +57,7 @@ class Registry:
         """Return a registry whose current users are exactly `names`."""
         current = self.numbers()
         removed = {current[name] for name in current.keys() - set(names)}
-        return Registry(self.key, (*self.names, *(name for name in names if name not in current)), self.retired | removed)
+        return replace(self, names=(*self.names, *(name for name in names if name not in current)), retired=self.retired | removed)
 
     def secret(self, *parts: object) -> str:
         """Derive a secret from the key."""
@@ -64,7 +70,8 @@ def merged(texts: Sequence[str]) -> Registry | None:
     result = found[0] if found else None
     for other in found:
         if result and all(first == second for first, second in zip(result.names, other.names, strict=False)):
-            result = Registry(result.key, max(result.names, other.names, key=len), result.retired | other.retired)
+            names = max(result.names, other.names, key=len)
+            result = Registry(result.key, names, result.retired | other.retired, result.generations | other.generations)
     return result
 
 
@@ -74,10 +81,29 @@ def is_separate(text: str) -> bool:
     return bool(user and user.secret)
 
 
+def accepts_shared(text: str) -> bool:
+    """Return whether masters with this users file accept the shared Spark secret."""
+    return not is_separate(text) or SHARED_USER in users_file.parse(text).users
+
+
+def _problem(registry: Registry, logins: Sequence[web_logins.Login], text: str) -> str:
+    """Return why the users must not be deployed with the users file `text`, or an empty string."""
+    numbers, highest = registry.numbers(), dict(sorted(registry.generations))
+    for login in logins:
+        if login.generation < (least := highest.get(numbers.get(login.name, -1), 0)):
+            return (
+                f"spark_web_users, {login.name}: generation is {login.generation}, but it was {least} before. A lower number would make "
+                f"replaced credentials valid again. Set it to {least}."
+            )
+    if (size := len(text.encode())) > FILE_LIMIT:
+        return f"spark_web_users needs a users file of {size} bytes, but the masters read only {FILE_LIMIT}. List fewer users or queues."
+    return ""
+
+
 def separated(
     chosen: Mapping[str, Any], known: Sequence[Mapping[str, str]], logins: Sequence[web_logins.Login], rotate: bool, keep_cluster: bool
 ) -> dict[str, Any]:
-    """Return the secrets in `chosen` that change with separate users.
+    """Return the secrets in `chosen` that change with separate users, and a `problem` for the caller to report.
 
     `known` has each host's secrets, in order of precedence. `rotate` replaces the registry's key. `keep_cluster` is true if the inventory
     sets the cluster secret.
@@ -90,12 +116,16 @@ def separated(
     registry = merged([chosen["registry"]]) or Registry(new_key)
     registry = replace(registry, key=new_key if rotate else registry.key).with_users([one.name for one in logins if one.runs_work])
     numbers = registry.numbers()
+    raised = {(numbers[one.name], one.generation) for one in logins if one.generation}
+    registry = replace(registry, generations=registry.generations | raised)
     own = {one.name: registry.secret(one.name, numbers[one.name], one.generation) for one in logins if one.runs_work}
     own |= {SHARED_USER: chosen["spark"]} if SHARED_USER in own else {}
     removed = sorted(set(registry.names) - {one.name for one in logins})
+    text = web_logins.users_file(logins, existing("users"), own) + "".join(f"{name}{users_file.REMOVED}\n" for name in removed)
     result = {
         "registry": registry.text(),
-        "users": web_logins.users_file(logins, existing("users"), own) + "".join(f"{name}{users_file.REMOVED}\n" for name in removed),
+        "users": text,
+        "problem": _problem(registry, logins, text),
         "connect": own.get(CONNECT_USER, ""),
         "daemons": registry.secret("daemons"),
     }

@@ -189,7 +189,7 @@ def _separate_users(inventory: Inventory, hosts: list[str]) -> Iterator[Problem]
     users = get("spark_web_users")
     valid = {name: entry for name, entry in users.items() if not _login_error(str(name), entry, True)} if isinstance(users, Mapping) else {}
     reserved = ("spark_user", "spark_group", "spark_master_user", "zookeeper_user", "spark_submit_group", "spark_jobs_group")
-    taken = {"root": "root", "spark-shuffle": "the shuffle service"} | {str(get(variable)): variable for variable in reserved}
+    taken = {"root": "root"} | {str(get(variable)): variable for variable in reserved}
     taken |= dict.fromkeys(
         map(str, as_list(get("spark_submit_users")) or ()), "spark_submit_users, whose members can read the shared secret"
     )
