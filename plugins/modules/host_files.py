@@ -53,7 +53,7 @@ options:
         type: str
         default: root
       readers:
-        description: Further groups that get the permissions of I(group), through a POSIX ACL. If empty, an existing ACL is kept.
+        description: Further groups that get a file's group permissions, through a POSIX ACL. If empty, an existing ACL is kept.
         type: list
         elements: str
       mode:

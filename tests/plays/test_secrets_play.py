@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 import pytest
+import yaml
 from playing import run
 
 GROUPS = {"spark_masters": ("a", "b"), "spark_workers": ("w",)}
@@ -182,3 +183,26 @@ def test_a_user_is_removed_only_from_all_masters_and_with_consent(tmp_path: Path
     (tmp_path / "large.json").write_text(json.dumps({"spark_web_users": {"bob": {"role": "submitter", "queues": ["q" * 2**20]}}}))
     code, output, kept = deploy([], "-e", f"@{tmp_path}/large.json")
     assert code != 0 and "the masters read only" in output and kept == users, output[-2000:]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can read the secrets")
+@pytest.mark.parametrize("separate", [True, False])
+def test_a_switch_validates_the_accounts_before_it_stops_the_cluster(tmp_path: Path, separate: bool) -> None:
+    plays = yaml.safe_load((Path(__file__).parents[2] / "site.yml").read_text())
+    play = next(play for play in plays if play.get("hosts") == "switching_security")
+    stop = {"ansible.builtin.fail": {"msg": "the cluster stops"}}
+    tasks = [stop if task["name"] == "Stop the cluster" else task for task in play["tasks"] if "certificates" not in task["name"]]
+    (tmp_path / "play.yml").write_text(json.dumps([play | {"hosts": "all", "tasks": tasks}]))
+    everyone = {
+        **{"ansible_connection": "local", "ansible_python_interpreter": sys.executable, "ansible_become": False},
+        **{
+            "cluster_secure": True,
+            "spark_state_dir": str(tmp_path),
+            "spark_web_users": {"ada": {"role": "operator", "account": "no-such"}},
+        },
+        **({"spark_separate_users": True} if separate else {}),
+    }
+    groups = {"zookeeper": {"hosts": {"z": {}}}, "spark_masters": {"hosts": {"m": {}}}, "spark_workers": {"hosts": {"w": {}}}}
+    (tmp_path / "hosts.json").write_text(json.dumps({**groups, "all": {"vars": everyone}}))
+    output = run(tmp_path / "hosts.json", tmp_path / "play.yml", "-e", f"cluster_secure_secrets_dir={tmp_path}/master")[1]
+    assert ("no-such does not exist on this worker" in output, "the cluster stops" in output) == (separate, not separate), output

@@ -131,13 +131,6 @@ def share(descriptor: int, mode: int, gids: Collection[int], check: bool = False
     return True
 
 
-def _readers(descriptor: int, wanted: Wanted, check: bool) -> bool:
-    """Correct the ACL of an open file or directory, and return whether it differed."""
-    gids = [_ids(replace(wanted, group=group), check)[1] for group in wanted.readers]
-    with open_entry(".", os.O_RDONLY, descriptor) if wanted.state == "directory" else nullcontext(descriptor) as target:
-        return -1 in gids or share(target, wanted.mode or 0, gids, check)
-
-
 def _attributes(descriptor: int, wanted: Wanted, check: bool) -> bool:
     """Correct the owner and the mode of an open file or directory, and return whether either differed."""
     uid, gid = _ids(wanted, check)
@@ -151,7 +144,8 @@ def _attributes(descriptor: int, wanted: Wanted, check: bool) -> bool:
                 os.fchown(target, uid, gid)
             if wanted.mode is not None:
                 os.fchmod(target, wanted.mode)  # This must follow fchown, which clears the set-id bits.
-    return (bool(wanted.readers) and _readers(descriptor, wanted, check)) or wrong_owner or wrong_mode
+    gids = [_ids(replace(wanted, group=group), check)[1] for group in wanted.readers]
+    return -1 in gids or (bool(gids) and share(descriptor, wanted.mode or 0, gids, check)) or wrong_owner or wrong_mode
 
 
 def _refuse_planted_links(wanted: Wanted) -> None:

@@ -42,6 +42,11 @@ argument_specs:
         type: list
         elements: str
         choices: [cluster, rest, spark]
+  select_secrets:
+    short_description: Select sparkd's secrets and validate the users
+    description:
+      - Does the first part of the entry point secrets, and changes nothing.
+    options: *options
   secrets:
     short_description: Distribute sparkd's secrets
     description:

@@ -1,5 +1,5 @@
 ---
-# This role has two more entry points: secrets.yml, which the role `spark` runs before it writes the configuration, and prune.yml.
+# This role has three more entry points: select_secrets.yml, secrets.yml, which the role `spark` runs, and prune.yml.
 - name: Install sparkd
   tags: [sparkd_install]
   block:

@@ -388,6 +388,8 @@ async def test_history_server_needs_the_grant(cluster) -> None:
     async with cluster() as site:
         site.write_users(replace(BOB, grants=("history",)))
         assert (await site.send(BOB, "web GET /history-server")).status == 302
+        for end, status in (("jobs", 502), ("logs", 403), ("1/logs/", 403), ("%6cogs;a", 403)):
+            assert (await site.send(BOB, "web GET /history-server/api/v1/applications/{app}/" + end)).status == status
         site.write_users(ALICE, OLGA)
         await site.send(ALICE, "rest POST /sparkd/v1/applications/{app}/kill")
         site.master.handle(events.UnregisterApplication(site.ids["app"]))
