@@ -19,7 +19,7 @@
 
     - name: Verify that the rejected run listed the work
       ansible.builtin.assert:
-        that: ["'sleeper-bob' in site_output", "'sleeper-alice' not in site_output"]
+        that: ["'(bob)' in site_output", "'(alice)' not in site_output"]
         fail_msg: "{{ site_output }}"
 
     - name: Confirm the change
