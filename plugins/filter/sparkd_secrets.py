@@ -112,7 +112,7 @@ def sparkd_secure_set(
     if not built_in:
         return result | {"users": web_logins.users_file(logins, existing("users"))}
     everyone = web_logins.with_built_in(logins, **built_in)
-    return result | dict(user_registry.separated(result, known, everyone, "spark" in rotate, bool(given.get("cluster"))))
+    return result | dict(user_registry.separated(result, known, everyone, "spark" in rotate, given))
 
 
 def sparkd_secure_files(chosen: Mapping[str, Any], host: Mapping[str, Any]) -> list[dict[str, str]]:

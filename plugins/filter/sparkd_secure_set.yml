@@ -17,7 +17,7 @@ DOCUMENTATION:
       type: list
       required: true
     given:
-      description: The secrets C(spark), C(admin), C(cluster) and C(registry), if the inventory sets them.
+      description: The secrets C(spark), C(admin), C(cluster) and C(registry), if the inventory sets them, and C(first_uid).
       type: dict
       required: true
     rotate:

@@ -239,7 +239,7 @@ def test_a_bundles_token_is_kept_until_the_users_secret_changes() -> None:
 
 
 def test_private_files_hold_only_their_users_credentials(tmp_path: Path) -> None:
-    chosen = deploy(deploy(users={"gone": SUBMITTER}), USERS | {"ada": SUBMITTER | {"account": "ada"}})
+    chosen = deploy(deploy(users={"gone": SUBMITTER}, first_uid="80000"), USERS | {"ada": SUBMITTER | {"account": "ada"}}, first_uid="9000")
     names = (
         "cluster_users_dir",
         "spark_jobs_group",
@@ -249,9 +249,9 @@ def test_private_files_hold_only_their_users_credentials(tmp_path: Path) -> None
         "zookeeper_user",
         "cluster_is_worker",
     )
-    variables = {"__sparkd_secrets": chosen, "spark_users_first_uid": 70000, "spark_submit_group": "submit"}
+    variables = {"__sparkd_secrets": chosen, "spark_submit_group": "submit"}
     given = user_files.arguments(dict.fromkeys(names, "") | variables, "a b\n", "token")
-    assert [entry["uid"] for entry in given["accounts"]] == [70000, 70001, 70002, 0, 70005] and given["retired"] == [70003]
+    assert [entry["uid"] for entry in given["accounts"]] == [80000, 80001, 80002, 0, 80005] and given["retired"] == [80003]
     (tmp_path / "spark-gone").mkdir()
     accounts = [Account(**entry) for entry in given["accounts"]]
     plan = {str(file.path.relative_to(tmp_path)): file for file in private_files(tmp_path, accounts, json.loads(given["content"]))}

@@ -23,9 +23,9 @@ def locations(variables: Variables) -> dict[str, Any]:
 
 def arguments(variables: Variables, defaults: str = "", connect: str = "") -> dict[str, Any]:
     """Return the arguments for a host with separate users, given the texts of its spark-defaults.conf and of connect.env."""
-    chosen, first = variables["__sparkd_secrets"], variables["spark_users_first_uid"]
+    chosen = variables["__sparkd_secrets"]
     registry = Registry.parse(chosen["registry"])
-    numbers = registry.numbers()
+    numbers, first = registry.numbers(), registry.first_uid
     accounts, private = [], {}
     for user in users_file.parse(chosen["users"]).users.values():
         if user.secret:

@@ -19,6 +19,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.files import FILE_LIMIT
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import CONNECT_USER, PLAYBOOK_USER, SHARED_USER
 
+FIRST_UID = 70000
+
 
 @dataclass(frozen=True)
 class Registry:
@@ -31,6 +33,7 @@ class Registry:
     names: tuple[str, ...] = ()
     retired: frozenset[int] = frozenset()
     generations: frozenset[tuple[int, int]] = frozenset()
+    first_uid: int = FIRST_UID
 
     @classmethod
     def parse(cls, text: str) -> Registry:
@@ -38,7 +41,8 @@ class Registry:
         try:
             found = json.loads(text)
             generations = frozenset((int(number), int(generation)) for number, generation in found.get("generations", ()))
-            return cls(str(found["key"]), tuple(map(str, found["names"])), frozenset(map(int, found["retired"])), generations)
+            names, retired = tuple(map(str, found["names"])), frozenset(map(int, found["retired"]))
+            return cls(str(found["key"]), names, retired, generations, int(found.get("first_uid", FIRST_UID)))
         except (ValueError, KeyError, TypeError, AttributeError):
             raise ValueError(
                 "The user registry (sparkd_user_registry, or user-registry.json in a master's secrets) is damaged. "
@@ -47,7 +51,7 @@ class Registry:
 
     def text(self) -> str:
         """Return the registry as JSON."""
-        return json.dumps({"key": self.key, "names": self.names, "retired": sorted(self.retired), "generations": sorted(self.generations)})
+        return json.dumps(vars(self), default=sorted)
 
     def numbers(self) -> dict[str, int]:
         """Return the number of each current user."""
@@ -71,7 +75,9 @@ def merged(texts: Sequence[str]) -> Registry | None:
     for other in found:
         if result and all(first == second for first, second in zip(result.names, other.names, strict=False)):
             names = max(result.names, other.names, key=len)
-            result = Registry(result.key, names, result.retired | other.retired, result.generations | other.generations)
+            result = replace(
+                result, names=names, retired=result.retired | other.retired, generations=result.generations | other.generations
+            )
     return result
 
 
@@ -101,19 +107,22 @@ def _problem(registry: Registry, logins: Sequence[web_logins.Login], text: str) 
 
 
 def separated(
-    chosen: Mapping[str, Any], known: Sequence[Mapping[str, str]], logins: Sequence[web_logins.Login], rotate: bool, keep_cluster: bool
+    chosen: Mapping[str, Any],
+    known: Sequence[Mapping[str, str]],
+    logins: Sequence[web_logins.Login],
+    rotate: bool,
+    given: Mapping[str, str],
 ) -> dict[str, Any]:
     """Return the secrets in `chosen` that change with separate users, and a `problem` for the caller to report.
 
-    `known` has each host's secrets, in order of precedence. `rotate` replaces the registry's key. `keep_cluster` is true if the inventory
-    sets the cluster secret.
+    `known` has each host's secrets, in order of precedence. `rotate` replaces the registry's key. `given` has the inventory's values.
     """
 
     def existing(name: str) -> str:
         return next((host[name] for host in known if host.get(name)), "")
 
     new_key = secrets.token_urlsafe(32)
-    registry = merged([chosen["registry"]]) or Registry(new_key)
+    registry = merged([chosen["registry"]]) or Registry(new_key, first_uid=int(given.get("first_uid", FIRST_UID)))
     registry = replace(registry, key=new_key if rotate else registry.key).with_users([one.name for one in logins if one.runs_work])
     numbers = registry.numbers()
     raised = {(numbers[one.name], one.generation) for one in logins if one.generation}
@@ -132,5 +141,5 @@ def separated(
     # Until this run, submitted code could read the cluster secret and operator.token, which the REST key signs.
     if existing("rest") and not is_separate(existing("users")):
         exposed = {name: hashlib.sha256(existing(name).encode()).hexdigest() for name in ("cluster", "rest")}
-        result |= {"shared_secrets": json.dumps(exposed), "cluster": chosen["cluster"] if keep_cluster else secrets.token_urlsafe(32)}
+        result |= {"shared_secrets": json.dumps(exposed), "cluster": given.get("cluster") or secrets.token_urlsafe(32)}
     return result

@@ -58,7 +58,7 @@ argument_specs:
         type: bool
         default: true
       spark_users_first_uid:
-        description: First user id and group id of the accounts that spark_separate_users creates. Do not change it afterwards.
+        description: First user id and group id of the accounts that spark_separate_users creates. A later change has no effect.
         type: int
         default: 70000
       spark_job_limits:

@@ -48,7 +48,8 @@
     __sparkd_secrets: >-
       {{ __sparkd_secrets | spark_ha.standalone.sparkd_secure_set(
            _sparkd_existing,
-           {'spark': spark_auth_secret, 'admin': spark_admin_password, 'cluster': sparkd_cluster_secret, 'registry': sparkd_user_registry},
+           {'spark': spark_auth_secret, 'admin': spark_admin_password, 'cluster': sparkd_cluster_secret, 'registry': sparkd_user_registry,
+            'first_uid': cluster_option.spark_users_first_uid},
            cluster_option.sparkd_rotate, cluster_option.spark_web_users,
            {'shared': cluster_option.spark_shared_secret_enabled, 'connect': cluster_connect | length > 0}
            if cluster_option.spark_separate_users else {}) }}
