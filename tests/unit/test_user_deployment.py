@@ -202,6 +202,11 @@ def test_a_revocation_lists_the_work_of_that_user_and_needs_all_masters(change: 
         user_changes.require_masters([after, *before], after, ["m2"])
 
 
+def test_an_operator_has_the_connect_token_without_a_grant() -> None:
+    users = parse(deploy(users={"olga": {"role": "operator"}, "ada": SUBMITTER})["users"]).users
+    assert "connect" in users["olga"].grants and not users["ada"].grants
+
+
 def test_a_former_connect_client_causes_a_warning_until_the_token_changes() -> None:
     first = deploy()
     changes = (USERS, {"ada": SUBMITTER}, {"spark-connect": {"generation": 1}}, {"bob": USERS["bob"] | {"generation": 1}})

@@ -87,7 +87,7 @@ def with_built_in(listed: Sequence[Login], shared: bool, connect: bool) -> list[
         replace(playbooks, role=Role.OPERATOR),
         *([replace(legacy, role=Role.SUBMITTER, queues=legacy.queues or anywhere)] if shared else []),
         *([replace(servers, role=Role.SUBMITTER, queues=anywhere, grants=(ownership.CONNECT,))] if connect else []),
-        *given.values(),
+        *(replace(one, grants=GRANTS) if connect and one.role == Role.OPERATOR else one for one in given.values()),
     ]
 
 

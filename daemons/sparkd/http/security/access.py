@@ -126,6 +126,9 @@ def authorize(
             return found
         if found.metrics_only and request.rel_url.raw_path.rstrip("/") not in {path.rstrip("/") for path in metrics}:
             return Rejection(403, "This token is valid only for the metrics.")
+        # The history server's download follows the symlinks that a job has put into its event log, and that server can read secrets.
+        if opened and request.path.startswith(HISTORY_PATH) and "logs" in request.path and not may_administer(found):
+            return Rejection(403, "With separate users, only operators can download event logs.")
         if not may_read_all(found):
             if denial := submitters.denial(request, found, opened):
                 return Rejection(403, denial)

@@ -39,9 +39,6 @@ def denial(request: web.Request, client: Identity, opened: Collection[tuple[str,
     resource = request.match_info.route.resource
     route = "GET" if request.method == "HEAD" else request.method, resource.canonical if resource is not None else ""
     if route in _HISTORY:
-        # The download follows symlinks that a job has put into its event log directory, and the history server can read secrets.
-        if "logs" in request.path:
-            return f"The download of event logs is not available to {client.name}, who has the role {client.role}."
         why = f"The history server shows the work of all users. {client.name} needs the grant history in spark_web_users."
         return "" if may_read_history(client, client.user) else why
     return "" if route in opened else f"This request is not available to {client.name}, who has the role {client.role}."

@@ -390,7 +390,9 @@ async def test_history_server_needs_the_grant(cluster) -> None:
         assert (await site.send(BOB, "web GET /history-server")).status == 302
         for end, status in (("jobs", 502), ("logs", 403), ("1/logs/", 403), ("%6cogs;a", 403)):
             assert (await site.send(BOB, "web GET /history-server/api/v1/applications/{app}/" + end)).status == status
-        site.write_users(ALICE, OLGA)
+        site.write_users(ALICE, OLGA, viewer := replace(BOB, role=Role.VIEWER))
+        for user, status in ((viewer, 403), (OLGA, 502)):
+            assert (await site.send(user, "web GET /history-server/api/v1/applications/{app}/logs")).status == status
         await site.send(ALICE, "rest POST /sparkd/v1/applications/{app}/kill")
         site.master.handle(events.UnregisterApplication(site.ids["app"]))
         pages = [(await site.send(user, "web GET /")).body.decode() for user in (ALICE, OLGA)]
