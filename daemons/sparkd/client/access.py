@@ -5,6 +5,7 @@ from __future__ import annotations
 import grp
 import os
 import pwd
+import stat
 from pathlib import Path
 
 #: The default user that runs Spark on a deployed host.
@@ -27,7 +28,7 @@ def read_access_hint(path: Path) -> str:
             continue  # One of the directories above `place` is inaccessible. The loop reaches that directory later.
         if os.access(place, os.R_OK | os.X_OK if place.is_dir() else os.R_OK):
             return ""
-        if found.st_gid == 0:
+        if found.st_gid == 0 and not found.st_mode & stat.S_IRGRP:  # No group membership would help.
             return "use your own token, which a login shell selects if your account belongs to a user of the cluster"
         user = next((account.pw_name for account in pwd.getpwall() if account.pw_gid == found.st_gid and account.pw_uid), "")
         try:

@@ -82,7 +82,8 @@ def token(account: str) -> str:
 
 def request(bearer: str, method: str, url: str) -> tuple[int, str]:
     """Return the status and the body of a response. The status is 0 if the server is down."""
-    context = ssl.create_default_context(cafile="/etc/spark-ha/tls/web-ca.pem")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations("/etc/spark-ha/tls/web-ca.pem")
     asked = urllib.request.Request(f"https://{url}", method=method, headers={"Authorization": f"Bearer {bearer}"})
     try:
         with urllib.request.urlopen(asked, context=context, timeout=60) as response:  # noqa: S310 The scheme is fixed.

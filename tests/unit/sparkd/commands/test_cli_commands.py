@@ -190,6 +190,8 @@ def test_unconfigured_user_gets_a_hint_without_waiting(tmp_path: Path, capsys: C
     assert cli.run(["list", "--token-file", str(key)]) == 2
     assert "Permission denied; " in (message := capsys.readouterr().err)
     assert f"the group {key.group()}" in message
+    key.chmod(0o600)
+    assert ("your own token" in client_access.read_access_hint(key)) == (key.stat().st_gid == 0)
     assert waited.clock() - began < 10
 
 
