@@ -22,3 +22,12 @@
   tasks:
     - name: Copy the configuration that a submitter could read
       ansible.builtin.copy: {src: /etc/spark/spark-defaults.conf, dest: /root/shared.conf, remote_src: true, mode: "0600"}
+
+# A switch rejects the option --skip-tags, which Molecule passes to converge.
+- name: Turn on separate users and limits
+  hosts: localhost
+  gather_facts: false
+  tasks:
+    - name: Run site.yml
+      ansible.builtin.include_tasks: ../shared/tasks/site.yml
+      vars: {site_options: []}
