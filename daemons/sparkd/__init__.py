@@ -1,6 +1,7 @@
 """Highly available master and worker daemons for Spark's standalone mode.
 
 audit         the audit log
+class_archive selects the class data archive with which a JVM starts faster; the roles also use it
 client        client of the masters' REST port, and `sparkd proxy`
 commands      the subcommands of `sparkd`
 config        reads and validates the configuration, which becomes the typed values in `settings`

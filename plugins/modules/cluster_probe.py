@@ -75,6 +75,10 @@ options:
     description: Python interpreter whose version is reported. If set, the problems that C(host_verify) last found are also reported.
     type: str
     default: ""
+  spark_home:
+    description: The Spark installation whose class data archive is checked. If empty, the check is skipped.
+    type: str
+    default: ""
   timeout_s:
     description: Timeout of each query, in seconds.
     type: float
@@ -116,6 +120,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper im
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import is_outdated
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import class_archive
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import last_backup, network_probe, security_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.rules import RECORD
 
@@ -283,6 +288,7 @@ def main() -> None:
             "secure": {"type": "bool", "default": False},
             "protected_ports": {"type": "dict", "default": {}},
             "python": {"type": "str", "default": ""},
+            "spark_home": {"type": "str", "default": ""},
             "timeout_s": {"type": "float", "default": 2.0},
         },
         supports_check_mode=True,
@@ -308,6 +314,7 @@ def main() -> None:
             "address": address,
             "python": python_version(want["python"], timeout_s) if want["python"] else "",
             "verification": verification_problems(RECORD) if want["python"] else [],
+            "stale_archive": bool(want["spark_home"]) and class_archive.is_stale(want["spark_home"]),
             "ports": {service: int(port) for service, port in want["ports"].items() if int(port)},
             "network": network.result(),
             "units": units.result(),

@@ -23,6 +23,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_security import has_separate_users, is_secure
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.web_logins import created_account
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.claims import SPARK_UNITS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import class_archive
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import PLAYBOOK_USER, SHARED_USER
 from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import DISKS, SHARED
 
@@ -51,6 +52,7 @@ def spark_files(
     profile = render("profile.sh.j2", exported=spark_config.login_environment(variables), accounts=_fallback_accounts(variables))
     entries = [
         *_directories(variables),
+        *_archive_files(variables, render),
         *daemon_files,
         *_configuration_files(variables, render, event_logs_reachable, state, conf_files),
         *_application_files(variables, render),
@@ -209,6 +211,22 @@ def _directories(variables: Variables) -> list[Entry]:
     return [entry | {"state": "directory"} | private.get(entry["path"], {}) for entry in entries if entry["path"]]
 
 
+def _archive_hook(variables: Variables) -> str:
+    """Return the path of class_archive.sh, which expects the link python3 in its own directory."""
+    return f"{posixpath.dirname(variables['cluster_python'])}/class_archive.sh"
+
+
+def _archive_files(variables: Variables, render: Render) -> list[Entry]:
+    """Return the scripts that add the class data archive to spark-submit's JVM, or remove the scripts and the archives."""
+    hook = _archive_hook(variables)
+    script = f"{hook.removesuffix('.sh')}.py"
+    if not variables["spark_class_archive"]:
+        archives = [f"{home}/{class_archive.DIRECTORY}" for home in spark_extras.version_dirs(variables).values()]
+        return [_absent(path) for path in (hook, script, *archives)]
+    source = Path(class_archive.__file__).read_text(encoding="utf-8")
+    return [{"path": script, "content": source}, {"path": hook, "content": render("class_archive.sh")}]
+
+
 def _daemon_files(variables: Variables, render: Render) -> list[Entry]:
     """Return spark-env.sh, which every user can read, and the two files that hold its secret variables and Java options."""
     conf_dir, group = variables["spark_conf_dir"], _secrets_group(variables)
@@ -234,6 +252,7 @@ def _daemon_files(variables: Variables, render: Render) -> list[Entry]:
         secret_script_digest=spark_secrets.digest(script_text, variables["cluster_name"]) if script_text else "",
         follows_virtual_environment=spark_config.follows_virtual_environment(variables),
         python_launcher=spark_config.python_launcher(variables),
+        archive_hook=_archive_hook(variables) if variables["spark_class_archive"] else "",
         public_dir=PUBLIC_DIR,
         accounts=_fallback_accounts(variables),
         daemon_memory=spark_config.daemon_memory(variables),

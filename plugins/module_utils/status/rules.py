@@ -224,6 +224,11 @@ def _check_unfinished(probes: Mapping[str, Mapping[str, Any]], found: _Findings)
         fix = "unless site.yml is still running, run it again: ansible-playbook site.yml. Repeat the -e options of the interrupted run"
         found.problems.insert(0, Problem("switch_unfinished", "", "a change of the security settings is unfinished", fix))
         return
+    if stale := [name for name, probe in probes.items() if probe.get("stale_archive")]:
+        found.warnings.append(
+            f"jobs start more slowly on {_some(stale)}, because Java or Spark's jars have changed since the class data archive was built. "
+            "Run ansible-playbook site.yml"
+        )
     outdated: dict[str, list[str]] = {}
     for name, probe in probes.items():
         for unit in probe.get("outdated", ()):

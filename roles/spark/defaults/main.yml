@@ -6,6 +6,7 @@ spark_checksum: "" # Checksum of the download, with the prefix `sha256:` or `sha
 spark_local_file: "" # Path of Apache's tarball or of the pyspark package on the controller, if spark_source is local.
 spark_internal_mirror: "" # URL of a directory from which hosts download spark-VERSION.tar, as prepared in cluster_cache_dir.
 spark_extra_checksums: {} # Checksums of the untested versions in spark_extra_versions, as a mapping from version to checksum.
+spark_class_archive: false # Build a class data archive (AppCDS) on each host, with which drivers and executors start faster.
 spark_keep_versions: 0 # Number of old Spark versions to keep, in addition to versions that are configured or used by a process.
 spark_user_home: /home/{{ spark_user }} # Home directory of spark_user.
 spark_worker_cores: 0 # Number of cores that a worker offers. 0 offers all cores. Sets SPARK_WORKER_CORES.

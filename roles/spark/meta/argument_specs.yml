@@ -41,6 +41,12 @@ argument_specs:
       spark_extra_checksums:
         description: Checksums of the untested versions in spark_extra_versions, as a mapping from version to checksum.
         type: dict
+      spark_class_archive:
+        description: >-
+          Build a class data archive (AppCDS) on each host, with which drivers and executors start faster. Changing this variable restarts
+          the daemons.
+        type: bool
+        default: false
       spark_keep_versions:
         description: Number of old Spark versions to keep, in addition to versions that are configured or used by a process. 0 keeps all.
         type: int

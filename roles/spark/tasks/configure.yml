@@ -11,3 +11,4 @@
 - name: Write spark_conf_dir, Spark's sbin/ commands, /etc/profile.d/spark-ha.sh and /etc/sudoers.d/spark-ha
   become: true
   spark_configuration:
+  register: __spark_configuration

@@ -15,6 +15,7 @@
     secure: "{{ cluster_option.cluster_secure }}"
     protected_ports: "{{ _status_protected_ports if cluster_option.cluster_secure else {} }}"
     python: "{{ spark_python | default(cluster_python, true) if cluster_has_spark else '' }}"
+    spark_home: "{{ spark_home if cluster_has_spark else '' }}"
     timeout_s: "{{ cluster_option.status_timeout_s }}"
   # Only root can read the credentials. A cluster without TLS needs no sudo.
   become: "{{ true if cluster_option.cluster_secure or cluster_option.zookeeper_tls else omit }}"

@@ -16,6 +16,7 @@ import shutil
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from ... import class_archive
 from ...config.quoting import split
 from ...rpc.spark.messages import Command
 from ...secret_keys import is_redacted, is_secret, redact
@@ -43,6 +44,7 @@ def command_line(
     conf, own_conf = (each.get("SPARK_CONF_DIR") or f"{home}/conf" for each in (environment, own))
     entries = class_path(command.class_path_entries, conf, home, environment, mark_directories=trusted is None)
     options = [*file_options(Path(own_conf) / "java-opts"), "-cp", ":".join(entries), f"-Xmx{memory_mb}M", *command.java_opts]
+    options = class_archive.with_archive(executable(environment), options, home, environment)
     argv, files = with_secrets_apart(executable(own), options, [command.main_class, *command.arguments], private)
     return [executable(environment), *argv[1:]], files
 
@@ -96,13 +98,11 @@ def _is_java_8(java: str) -> bool:
 
 def class_path(entries: Sequence[str], conf: str, home: str, environment: Mapping[str, str], mark_directories: bool = True) -> list[str]:
     """Return the class path entries without duplicates. Raises JavaError if the jars directory of `home` cannot be read."""
-    jars = Path(home) / "jars"
     try:
-        first = sorted(str(path) for path in jars.iterdir() if path.name.startswith("slf4j-api-"))
+        jars = class_archive.jar_entries(home)
     except OSError as error:
-        raise JavaError(f"{jars} cannot be read ({error.strerror}): check that SPARK_HOME is a Spark installation") from error
-    first = first if any(jars.glob("spark-core_2.13-4.*.jar")) else []
-    texts = [*entries, conf, *first, f"{jars}/*", *(environment.get(name, "") for name in DISTRIBUTION)]
+        raise JavaError(f"{home}/jars cannot be read ({error.strerror}): check that SPARK_HOME is a Spark installation") from error
+    texts = [*entries, conf, *jars, *(environment.get(name, "") for name in DISTRIBUTION)]
     found = [part for text in texts for part in text.split(":") if part]
     return list(
         dict.fromkeys(part + "/" if mark_directories and not part.endswith("/") and Path(part).is_dir() else part for part in found)

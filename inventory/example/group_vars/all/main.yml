@@ -79,6 +79,9 @@ spark_version: 4.3.0
 # pandas 3. With Spark 3.5, write "numpy<2".
 spark_python_packages: ["pandas>=2.2,<3", "pyarrow>=18", "numpy>=1.23.2"]
 
+# Start drivers and executors faster with a class data archive (see docs/spark-settings.md). Each host builds its own in about a minute.
+spark_class_archive: true
+
 # Use an existing JRE on the hosts. By default, the OS package is installed: Java 17 for Spark 3.5, Java 17 or 21 for Spark 4.
 # java_home: /opt/jdk-21
 # sparkd only: install additional Spark versions on the workers. One Java version must support all of them (Spark 3.5 needs Java 17).

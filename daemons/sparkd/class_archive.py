@@ -1,0 +1,117 @@
+"""Add the class data archive (AppCDS) of a Spark installation to a JVM's options, unless that could change the job's behavior.
+
+sparkd's worker imports this file. For the JVMs of spark-submit, templates/class_archive.sh runs a copy as a script, so the file imports
+only the standard library. plugins/module_utils/install/archive_build.py builds the archive.
+
+Java uses an archive only if the class path begins with the archive's class path, which must not contain a directory with files. Spark puts
+its configuration directory first. That directory therefore moves behind the jars, which has no effect if they have no name in common.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import re
+import shutil
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+
+#: The directory in SPARK_HOME. It contains the archive FINGERPRINT.jsa and the manifest.
+DIRECTORY = "class-archive"
+#: The manifest has the keys "java" (the command) and "names" (the top-level files and directories in the jars).
+MANIFEST = f"{DIRECTORY}/manifest.json"
+_SUBMIT = "org.apache.spark.deploy.SparkSubmit"
+_OPTION_VARIABLES = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")
+#: Matches options that configure class sharing or loading themselves, that read unknown options from a file, or that need another archive.
+_INCOMPATIBLE = re.compile(
+    r"-Xshare|SharedSpaces|SharedArchive|ArchiveClasses|-XX:AOT|-Xbootclasspath|java\.system\.class\.loader|--(patch|upgrade|limit)-module"
+    r"|(^|\s)@|OptionsFile=|-XX:Flags=|\+UseZGC|-UseCompressed"
+)
+#: From this heap size, Java turns off compressed pointers. It would reject the archive, and would not fall back to the JDK's own archive.
+_LARGE_HEAP = 32 * 1024**3 - 32 * 1024**2
+_HEAP = re.compile(r"-Xmx(\d{1,15})([kmgt]?)", re.IGNORECASE)
+
+
+def jar_entries(home: str) -> list[str]:
+    """Return the class path entries of Spark's jars, in the order of Spark's launcher. Raises OSError."""
+    jars = Path(home) / "jars"
+    first = sorted(str(path) for path in jars.iterdir() if path.name.startswith("slf4j-api-"))
+    return [*(first if any(jars.glob("spark-core_2.13-4.*.jar")) else []), f"{jars}/*"]
+
+
+def fingerprint(java: str, home: str) -> str:
+    """Return a digest that changes when the JVM or a jar changes. Raises OSError."""
+    java_home = Path(java).resolve().parent.parent
+    # The jars are not sorted, because Java expands jars/* in the order of the directory.
+    files = [java_home / "lib/modules", java_home / "lib/server/libjvm.so", *(Path(home).resolve() / "jars").iterdir()]
+    states = [(str(path), status.st_size, status.st_mtime_ns) for path in files for status in (path.stat(),)]
+    return hashlib.sha256(json.dumps(states).encode()).hexdigest()[:16]
+
+
+def path_for(java: str, home: str) -> Path:
+    """Return the path of the archive for this JVM and the current jars. The file may not exist. Raises OSError."""
+    return Path(home, DIRECTORY, f"{fingerprint(java, home)}.jsa")
+
+
+def is_stale(home: str) -> bool:
+    """Return whether an installation has an archive that no longer matches its JVM or its jars."""
+    try:
+        java = json.loads(Path(home, MANIFEST).read_bytes())["java"]
+    except (OSError, ValueError, KeyError):
+        return False
+    try:
+        return not path_for(java, home).exists()
+    except OSError:
+        return True
+
+
+def shadowed(conf: str, home: str) -> list[str]:
+    """Return the names in the directory `conf` that also exist in a jar. Raises OSError, ValueError, KeyError."""
+    names = set(json.loads(Path(home, MANIFEST).read_bytes())["names"])
+    return sorted(path.name for path in Path(conf).iterdir() if path.name in names)
+
+
+def is_compatible(options: Sequence[str]) -> bool:
+    """Return whether a JVM with these options can use the archive."""
+    text = "\n".join(options)
+    heaps = [int(number) * 1024 ** " kmgt".index(unit.lower() or " ") for number, unit in _HEAP.findall(text)]
+    return not _INCOMPATIBLE.search(text) and max(heaps, default=0) < _LARGE_HEAP
+
+
+def with_archive(
+    java: str, options: Sequence[str], home: str, environment: Mapping[str, str], expand: Callable[[str], str] = str
+) -> list[str]:
+    """Return the JVM options with the archive, or unchanged. `expand` may replace an @file option with the file's content."""
+    try:
+        at = options.index("-cp") + 1
+        conf, *rest = options[at].split(":")
+        archive, jars = path_for(shutil.which(java, path=environment.get("PATH")) or java, home), jar_entries(home)
+        # A user's own class path comes before the configuration directory, and must keep its precedence.
+        usable = archive.exists() and rest[: len(jars)] == jars and Path(conf).is_absolute() and not shadowed(conf, home)
+        if not usable or not is_compatible([*map(expand, options), *(environment.get(name, "") for name in _OPTION_VARIABLES)]):
+            return list(options)
+    except (OSError, ValueError, LookupError, RuntimeError):  # Path.resolve raises RuntimeError for a symlink loop.
+        return list(options)
+    # If Java rejects the archive, it continues without it, but would print a warning to the job's stdout.
+    flags = [f"-XX:SharedArchiveFile={archive}", "-Xlog:cds*=off"]
+    return [*flags, *options[:at], ":".join([*jars, conf, *rest[len(jars) :]]), *options[at + 1 :]]
+
+
+def _content(option: str) -> str:
+    """Return the content of an @file option. A pipe is not read, because Java could then not read it."""
+    return Path(option[1:]).read_text(errors="replace") if option.startswith("@") and Path(option[1:]).is_file() else option
+
+
+def main() -> None:
+    """Read a JVM's command line from stdin, and write it with the archive to stdout. Each argument ends with a zero byte."""
+    argv = [os.fsdecode(word) for word in sys.stdin.buffer.read().split(b"\0")[:-1]]
+    if _SUBMIT in argv:
+        end = argv.index(_SUBMIT)
+        argv[1:end] = with_archive(argv[0], argv[1:end], sys.argv[1], os.environ, _content)
+    sys.stdout.buffer.write(b"".join(os.fsencode(word) + b"\0" for word in argv))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,146 @@
+"""Build the class data archive of a Spark installation. daemons/sparkd/class_archive.py decides which JVMs use it.
+
+Every user's JVMs run the code in the archive, so no other account may be able to change it, even during the build. The unprivileged
+training job therefore produces only a list of class names. Root then dumps these classes from Spark's jars, which runs none of their code.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import pwd
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+import zipfile
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files, untrusted_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import class_archive
+
+TIMEOUT_S = 900
+_LIST_LIMIT = 32 * 1024 * 1024
+#: Matches the lines of a class list that name a class or a lambda. Other lines could name a file to load a class from.
+_CLASS_LINE = re.compile(r"[\w/$-]+( id: \d+)?|@lambda-(proxy|form-invoker) [\w/$ ()\[\];<>.-]+", re.ASCII)
+TRAINING = """\
+from pyspark.sql import SparkSession, functions
+
+spark = SparkSession.builder.getOrCreate()
+spark.sparkContext.parallelize(range(100), 2).map(lambda number: (number % 7, number)).reduceByKey(max).collect()
+spark.range(1000).selectExpr("id", "id % 7 AS key", "CAST(id AS string) AS text").write.parquet("table")
+spark.read.parquet("table").createOrReplaceTempView("numbers")
+totals = spark.sql("SELECT key, COUNT(text) AS size, SUM(id) AS total FROM numbers WHERE id > 1 GROUP BY key ORDER BY key")
+totals.withColumn("label", functions.udf(str)("size")).show()
+spark.stop()
+"""
+#: The job listens on loopback, where it must not accept work from other users. The web UI stays on, because most drivers load its classes.
+_PROPERTIES = (
+    "spark.authenticate=true",
+    "spark.ui.port=0",
+    "spark.ui.killEnabled=false",
+    "spark.sql.execution.pythonUDF.arrow.enabled=false",
+)
+
+
+class BuildError(Exception):
+    """A step of the build failed."""
+
+
+def is_current(java: str, home: str) -> bool:
+    """Return whether the archive exists and matches the JVM and the jars."""
+    try:
+        return class_archive.path_for(java, home).exists() and Path(home, class_archive.MANIFEST).exists()
+    except OSError:
+        return False
+
+
+def class_list(text: str) -> str:
+    """Return the lines of an untrusted class list that root may pass to Java."""
+    return "".join(f"{line}\n" for line in text.splitlines() if _CLASS_LINE.fullmatch(line.rstrip()))
+
+
+def top_level_names(home: str) -> list[str]:
+    """Return the names of the top-level files and directories in Spark's jars. Raises OSError, BadZipFile."""
+    names = set()
+    for path in Path(home, "jars").glob("*.[jJ][aA][rR]"):
+        with zipfile.ZipFile(path) as jar:
+            names |= {re.sub(r"^META-INF/versions/\d+/", "", name).partition("/")[0] for name in jar.namelist()}
+    return sorted(names)
+
+
+def build(java: str, home: str, python: str, user: str = "nobody") -> None:
+    """Build the archive and remove older ones. Running JVMs keep the archive that they have mapped. Raises BuildError."""
+    try:
+        archive, directory = class_archive.path_for(java, home), Path(home, class_archive.DIRECTORY)
+        directory.mkdir(exist_ok=True)
+        directory.chmod(0o755)
+        # /tmp may be too small, or may forbid the native libraries that Spark unpacks.
+        with tempfile.TemporaryDirectory(dir=directory) as name:
+            scratch = Path(name)
+            scratch.chmod(0o755)
+            (scratch / "classes").write_text(class_list(_train(java, home, python, pwd.getpwnam(user), scratch)))
+            options = ["-Xshare:dump", "-Xmx1g", "-XX:SharedClassListFile=classes", "-XX:SharedArchiveFile=new.jsa"]
+            _run("java -Xshare:dump", [java, *options, "-cp", ":".join(class_archive.jar_entries(home))], scratch, {})
+            manifest = json.dumps({"java": java, "names": top_level_names(home)}).encode()
+            atomic_files.write(Path(home, class_archive.MANIFEST), manifest, durable=True, prepare=lambda path: path.chmod(0o644))
+            with (scratch / "new.jsa").open("rb") as file:
+                os.fchmod(file.fileno(), 0o444)
+                os.fsync(file.fileno())  # Java does not verify the content, and could crash on a file that a power failure has damaged.
+            (scratch / "new.jsa").replace(archive)
+        for path in set(directory.iterdir()) - {archive, Path(home, class_archive.MANIFEST)}:
+            shutil.rmtree(path) if path.is_dir() else path.unlink()
+    except (OSError, KeyError, zipfile.BadZipFile) as error:
+        raise BuildError(str(error)) from error
+
+
+def _train(java: str, home: str, python: str, account: pwd.struct_passwd, scratch: Path) -> str:
+    """Run the training job without the cluster's configuration, and return the list of the classes that it loaded."""
+    work, loaded, credentials = scratch / "work", scratch / "loaded", untrusted_files.credentials(account)
+    work.mkdir(0o700)
+    loaded.touch(0o600)
+    (work / "training.py").write_text(TRAINING)
+    for path in (work / "training.py", work, loaded) if credentials else ():
+        os.chown(path, account.pw_uid, account.pw_gid)
+    environment = dict.fromkeys(("HOME", "TMPDIR", "SPARK_CONF_DIR"), str(work)) | {
+        "JAVA_HOME": str(Path(java).parent.parent),
+        "SPARK_HOME": home,
+        "SPARK_LOCAL_IP": "127.0.0.1",
+        "SPARK_SUBMIT_OPTS": "-XX:DumpLoadedClassList=../loaded -Djava.io.tmpdir=. -XX:TieredStopAtLevel=1",
+        "PYSPARK_PYTHON": python,
+    }
+    command = [f"{home}/bin/spark-submit", "--master", "local[2]", *(word for item in _PROPERTIES for word in ("--conf", item))]
+    _run("the training job", [*command, "training.py"], work, environment, **credentials)
+    with loaded.open(errors="replace") as file:
+        return file.read(_LIST_LIMIT)
+
+
+def _run(step: str, command: Sequence[str], directory: Path, environment: dict[str, str], **credentials: Any) -> None:
+    """Run a command at the lowest priority, so that it does not delay the host's daemons and jobs. Raises BuildError, OSError."""
+    with tempfile.TemporaryFile() as log:
+        process = subprocess.Popen(
+            ["nice", "-n", "19", *command],  # noqa: S607 - The PATH is fixed.
+            cwd=directory,
+            env={"PATH": "/usr/local/bin:/usr/bin:/bin", **environment},
+            stdin=subprocess.DEVNULL,
+            stdout=log,
+            stderr=log,
+            start_new_session=True,
+            **credentials,
+        )
+        try:
+            result = f"exited with code {process.wait(TIMEOUT_S)}"
+        except subprocess.TimeoutExpired:
+            result = f"timed out after {TIMEOUT_S} s"
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+        if process.wait():
+            log.seek(max(0, log.seek(0, os.SEEK_END) - 65536))
+            lines = log.read(65536).decode(errors="replace").splitlines()
+            errors = [line for line in lines if re.search(r"Error|Exception|error", line)] or lines
+            raise BuildError(f"{step} {result}: {' '.join(errors[-3:])[:600]}")

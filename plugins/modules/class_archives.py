@@ -1,0 +1,99 @@
+#!/usr/bin/python
+"""Build the class data archives with which Spark's JVMs start faster."""
+
+from __future__ import annotations
+
+import contextlib
+
+from ansible.module_utils.basic import AnsibleModule
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import archive_build
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import class_archive
+
+DOCUMENTATION = r"""
+module: class_archives
+short_description: Build the class data archives with which Spark's JVMs start faster
+description:
+  - Builds an archive for each Spark installation that has none for the current Java and jars. The training job runs as C(nobody).
+  - A failed build is a warning, because jobs also start without an archive.
+options:
+  homes:
+    description: The Spark installations.
+    type: list
+    elements: str
+    required: true
+  java_home:
+    description: The Java installation that runs the jobs.
+    type: str
+    required: true
+  python:
+    description: The Python interpreter of the training job.
+    type: str
+    required: true
+  conf_dir:
+    description: Spark's configuration directory. The module warns if a file in it prevents the use of an archive.
+    type: str
+    required: true
+  changed_paths:
+    description: The paths that earlier tasks have changed. Check mode needs them to predict a build after a change of the extra jars.
+    type: list
+    elements: str
+    default: []
+author: spark-ha contributors (!UNKNOWN)
+"""
+
+EXAMPLES = r"""
+- name: Build the class data archive
+  become: true
+  class_archives:
+    homes: [/opt/spark/spark-4.3.0]
+    java_home: /opt/spark-ha/java
+    python: /opt/spark-ha/python3
+    conf_dir: /etc/spark
+"""
+
+RETURN = r"""
+built:
+  description: The installations whose archive was built, or would be built in check mode.
+  type: list
+  elements: str
+  returned: always
+"""
+
+
+def main() -> None:
+    """Run the module."""
+    module = AnsibleModule(
+        argument_spec={
+            "homes": {"type": "list", "elements": "str", "required": True},
+            "java_home": {"type": "str", "required": True},
+            "python": {"type": "str", "required": True},
+            "conf_dir": {"type": "str", "required": True},
+            "changed_paths": {"type": "list", "elements": "str", "default": []},
+        },
+        supports_check_mode=True,
+    )
+    java, conf_dir, built = f"{module.params['java_home']}/bin/java", module.params["conf_dir"], []
+    for home in module.params["homes"]:
+        new_jars = any(path.startswith(f"{home}/") and path.endswith(".jar") for path in module.params["changed_paths"])
+        try:
+            if (module.check_mode and new_jars) or not archive_build.is_current(java, home):
+                if not module.check_mode:
+                    archive_build.build(java, home, module.params["python"])
+                built.append(home)
+        except archive_build.BuildError as error:
+            module.warn(
+                f"Jobs start without a class data archive, because its build failed for {home}: {error}. "
+                "Fix the cause and run site.yml again, or set spark_class_archive: false."
+            )
+        with contextlib.suppress(OSError, ValueError, KeyError):
+            if names := class_archive.shadowed(conf_dir, home):
+                module.warn(
+                    f"Jobs start without the class data archive, because both {conf_dir} and a jar in {home}/jars contain "
+                    f"{', '.join(names)}. Remove one of the copies, or set spark_class_archive: false."
+                )
+    module.exit_json(changed=bool(built), built=built)
+
+
+if __name__ == "__main__":
+    main()
