@@ -40,6 +40,7 @@ CASES: dict[str, dict[str, Any]] = {
     },
     "shuffle": {"spark_shuffle_service": True, "spark_shuffle_port": 7400, "spark_defaults": {"spark.z": 1}},
     "packages": {"spark_python_packages": ["pandas<3", "pyarrow"]},
+    "archive": {"spark_class_archive": True, "cluster_python": "{{ out_root }}/python3"},
     "patient": {"spark_defaults": {"spark.network.timeout": "600s"}},
     "written": {
         "spark_defaults": {"spark.a": None, "spark.b": ["x", "y"], "spark.eventLog.enabled": True, "spark.deploy.maxDrivers": 7},
@@ -194,6 +195,23 @@ def test_zookeeper(rendered: Path) -> None:
     }
     assert {name: env.get(name) for name in expected} == expected
     assert not {"SPARK_WORKER_CORES", "SPARK_WORKER_MEMORY", "HADOOP_HOME", "SPARK_PUBLIC_DNS"} & set(env)
+
+
+def test_the_class_archive_is_added_to_spark_class_without_exporting_a_function(rendered: Path) -> None:
+    hook = rendered / "class_archive.sh"
+    hook.write_text(json.loads((rendered / "archive.json").read_text())[str(hook)]["content"])
+    assert environment(rendered, "archive")["BASH_ENV"] == str(hook)
+    assert environment(rendered, "archive", BASH_ENV="/dev/null")["BASH_ENV"] == "/dev/null"
+    script = f"set -a; . {shlex.quote(str(rendered))}/archive.spark-env.sh; type -t exec; env"
+    output = subprocess.check_output(["bash", "-c", script, "bin/spark-class"], env={"PATH": os.environ["PATH"]}, text=True)
+    assert output.startswith("function\n") and "BASH_FUNC" not in output
+
+
+def test_without_the_variable_the_class_archive_is_removed(rendered: Path) -> None:
+    assert "archive" not in (rendered / "zookeeper.spark-env.sh").read_text()
+    entries = json.loads((rendered / "zookeeper.json").read_text())
+    paths = ("/opt/spark-ha/class_archive.sh", "/opt/spark-ha/class_archive.py", "/opt/spark/spark-4.3.0/class-archive")
+    assert {entries[path]["state"] for path in paths} == {"absent"}
 
 
 def test_an_external_ensemble_with_a_chroot(rendered: Path) -> None:

@@ -123,7 +123,7 @@ def _run(step: str, command: Sequence[str], directory: Path, environment: dict[s
     """Run a command at the lowest priority, so that it does not delay the host's daemons and jobs. Raises BuildError, OSError."""
     with tempfile.TemporaryFile() as log:
         process = subprocess.Popen(
-            ["nice", "-n", "19", *command],  # noqa: S607 - The PATH is fixed.
+            ["nice", "-n", "19", *command],
             cwd=directory,
             env={"PATH": "/usr/local/bin:/usr/bin:/bin", **environment},
             stdin=subprocess.DEVNULL,

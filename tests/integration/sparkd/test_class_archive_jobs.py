@@ -1,0 +1,98 @@
+"""Real drivers and executors load Spark's classes from the class data archive, unless a user's jar replaces them."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import zipfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from archived_homes import archived_home
+from pyspark_apps import environment
+from spark_programs import MARGIN_S, home_of
+
+from sparkd.client import new_request_id
+from sparkd.up import LocalCluster
+
+PROGRAM = """\
+from pyspark import SparkContext
+
+context = SparkContext()
+print(context.parallelize(range(10), 1).sum())
+context.stop()
+"""
+SUBMIT, EXECUTOR = "org.apache.spark.deploy.SparkSubmit", "org.apache.spark.executor.Executor"
+ARCHIVE = "shared objects file"
+
+
+@pytest.fixture(scope="module")
+def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, str]]:
+    home = tmp_path_factory.mktemp("archived")
+    yield archived_home(home_of("4.3"), home)
+    shutil.rmtree(home)
+
+
+@pytest.fixture
+def users_jar(tmp_path: Path) -> Path:
+    """A jar with its own copies of two of Spark's classes."""
+    (core,) = home_of("4.3").glob("jars/spark-core_*.jar")
+    with zipfile.ZipFile(core) as spark, zipfile.ZipFile(tmp_path / "user.jar", "w") as jar:
+        for name in (f"{name.replace('.', '/')}.class" for name in (SUBMIT, EXECUTOR)):
+            jar.writestr(name, spark.read(name))
+    return tmp_path / "user.jar"
+
+
+def source(log: Path, name: str) -> str:
+    """Return where a JVM loaded a class from."""
+    return re.findall(rf" {name} source: (.*)", log.read_text())[0]
+
+
+def test_drivers_and_executors_use_the_archive_unless_they_have_a_class_path(
+    installed: dict[str, str], users_jar: Path, tmp_path: Path
+) -> None:
+    def properties(mode: str) -> dict[str, str]:
+        logs = {f"spark.{role}.extraJavaOptions": f"-Xlog:class+load:file={tmp_path}/{mode}-{role}" for role in ("driver", "executor")}
+        return logs | {"spark.executor.memory": "512m", "spark.cores.max": "1", "spark.ui.enabled": "false"}
+
+    home, program = Path(installed["SPARK_HOME"]), tmp_path / "program.py"
+    program.write_text(PROGRAM)
+    shape = {"masters": 1, "workers": 1, "cores": 2, "memory_mb": 1100, "recovery": "filesystem"}
+    with LocalCluster(tmp_path / "cluster", environ={**os.environ, **installed, "PYSPARK_PYTHON": sys.executable}, **shape) as cluster:
+        cluster.wait_alive(workers=1)
+        environ = environment(home, tmp_path / "conf", properties("client") | {"spark.authenticate": "false"}) | installed
+        command = [home / "bin/spark-submit", "--master", cluster.master_url, program]
+        done = subprocess.run(command, env=environ, cwd=tmp_path, capture_output=True, text=True, timeout=MARGIN_S)
+        assert done.stdout == "45\n", done.stdout + done.stderr[-4000:]
+        assert re.search(r"(?m)^\d{4}-\d\d-\d\dT\S+ INFO SparkContext: ", done.stderr), "the test's log4j2.properties was not applied"
+        assert [source(tmp_path / "client-driver", SUBMIT), source(tmp_path / "client-executor", EXECUTOR)] == [ARCHIVE, ARCHIVE]
+
+        shadowing = properties("cluster") | {"spark.executor.extraClassPath": str(users_jar)}
+        described = {"kind": "python", "resource": str(program), "memory_mb": 512, "properties": shadowing}
+        driver = cluster.client().submit(described, new_request_id())
+        assert cluster.wait_driver(driver, "FINISHED", "FAILED", "ERROR", timeout_s=MARGIN_S)["state"] == "FINISHED"
+        assert source(tmp_path / "cluster-driver", SUBMIT) == ARCHIVE
+        assert source(tmp_path / "cluster-executor", EXECUTOR) == f"file:{users_jar}"
+
+
+def submit_source(installed: dict[str, str], directory: Path, java_options: str, *arguments: str) -> str:
+    """Run `spark-submit --version`, assert that its stdout is empty, and return where its main class came from."""
+    home = Path(installed["SPARK_HOME"])
+    environ = environment(home, directory / "conf") | installed
+    environ["SPARK_SUBMIT_OPTS"] += f" -Xlog:class+load:file={directory}/loaded {java_options}"
+    command = [str(home / "bin/spark-submit"), *arguments, "--version"]
+    done = subprocess.run(command, env=environ, capture_output=True, text=True, timeout=MARGIN_S)
+    assert (done.returncode, done.stdout) == (0, ""), done.stderr
+    return source(directory / "loaded", SUBMIT)
+
+
+def test_a_drivers_class_path_keeps_its_precedence(installed: dict[str, str], users_jar: Path, tmp_path: Path) -> None:
+    assert submit_source(installed, tmp_path, "", "--driver-class-path", str(users_jar)) == f"file:{users_jar}"
+
+
+def test_java_rejects_an_archive_silently(installed: dict[str, str], tmp_path: Path) -> None:
+    assert "/spark-core_" in submit_source(installed, tmp_path, "-XX:ObjectAlignmentInBytes=16")

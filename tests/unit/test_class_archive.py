@@ -1,0 +1,194 @@
+"""The build and the selection of the class data archive, with scripts in place of Java and Spark."""
+
+from __future__ import annotations
+
+import getpass
+import json
+import os
+import pwd
+import shutil
+import subprocess
+import sys
+import tempfile
+import zipfile
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible.module_utils.testing import patch_module_args
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import archive_build
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, judge
+from ansible_collections.spark_ha.standalone.plugins.modules import class_archives
+from sparkd import class_archive
+from sparkd.processes.launching import java
+from sparkd.rpc.spark.messages import Command
+
+HOOK = Path(__file__).resolve().parents[2] / "templates/class_archive.sh"
+SUBMIT = "org.apache.spark.deploy.SparkSubmit"
+#: The archive is a copy of the class list. Without -Xshare:dump, the script prints its arguments.
+JAVA = '#!/bin/sh\nif [ "$1" = -Xshare:dump ]; then cp classes new.jsa; else printf "%s\\0" "$@"; fi\n'
+TRAINING = '#!/bin/sh\nprintf "uid/$(id -u) id: 1\\nEvil id: 2 super: 1 source: /tmp/evil.jar\\n" >../loaded\n'
+
+
+def write(path: Path, text: str = "") -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text)
+    path.chmod(0o755)
+
+
+@dataclass
+class Installation:
+    root: Path
+
+    def __post_init__(self) -> None:
+        self.home, self.java, self.conf = (str(self.root / name) for name in ("spark", "jdk/bin/java", "conf"))
+        self.jars = f"{self.home}/jars/*"
+
+    def add_jar(self, name: str, *entries: str) -> None:
+        with zipfile.ZipFile(Path(self.home, "jars", name), "w") as jar:
+            for entry in entries:
+                jar.writestr(entry, "")
+
+    def build(self, user: str = "") -> Path:
+        archive_build.build(self.java, self.home, "python3", user or getpass.getuser())
+        return class_archive.path_for(self.java, self.home)
+
+    def argv(self, *options: str, class_path: tuple[str, ...] = (), memory_mb: int = 512, **environment: str) -> list[str]:
+        """Return the command line that the worker builds."""
+        environment = {"JAVA_HOME": str(self.root / "jdk"), "SPARK_CONF_DIR": self.conf} | environment
+        command = Command("Main", (), class_path_entries=class_path, java_opts=options)
+        return java.command_line(command, memory_mb, self.home, environment, "/private")[0]
+
+    def is_unchanged(self, argv: list[str]) -> bool:
+        return argv[1] == "-cp" and argv[2].endswith(f"{self.conf}/:{self.jars}")
+
+
+@pytest.fixture
+def host() -> Iterator[Installation]:
+    # The account nobody cannot reach pytest's directories.
+    umask = os.umask(0o022)
+    with tempfile.TemporaryDirectory(dir="/tmp") as name:
+        found = Installation(Path(name))
+        found.root.chmod(0o755)
+        files = {"jdk/bin/java": JAVA, "jdk/lib/modules": "", "jdk/lib/server/libjvm.so": "", "conf/log4j2.properties": ""}
+        for path, text in (files | {"spark/bin/spark-submit": TRAINING}).items():
+            write(found.root / path, text)
+        (found.root / "spark/jars").mkdir()
+        found.add_jar("spark-core_2.12-3.5.9.jar", "org/apache/spark/SparkEnv.class")
+        yield found
+    os.umask(umask)
+
+
+def test_the_jars_come_first_and_the_users_options_last(host: Installation) -> None:
+    assert host.is_unchanged(host.argv())
+    archive = host.build()
+    class_path = f"{host.jars}:{host.conf}/:/hadoop"
+    expected = [f"-XX:SharedArchiveFile={archive}", "-Xlog:cds*=off", "-cp", class_path, "-Xmx512M", "-Xlog:gc", "Main"]
+    assert host.argv("-Xlog:gc", HADOOP_CONF_DIR="/hadoop")[1:] == expected
+
+
+@pytest.mark.parametrize(
+    "option", ["-Xshare:on", "-XX:SharedArchiveFile=own.jsa", "-Djava.system.class.loader=Own", "@options", "-XX:+UseZGC", "-Xmx32g"]
+)
+def test_an_incompatible_option_turns_the_archive_off(host: Installation, option: str) -> None:
+    host.build()
+    assert host.is_unchanged(host.argv(option))
+    assert host.is_unchanged(host.argv(JAVA_TOOL_OPTIONS=f"-ea {option}"))
+
+
+def test_a_users_class_path_or_a_large_heap_turns_the_archive_off(host: Installation) -> None:
+    host.build()
+    assert host.argv(class_path=("/user.jar",))[1:3] == ["-cp", f"/user.jar:{host.conf}/:{host.jars}"]
+    assert [host.is_unchanged(host.argv(memory_mb=gib * 1024)) for gib in (31, 32)] == [False, True]
+
+
+@pytest.mark.parametrize("entry", ["hive-site.xml", "META-INF/versions/11/hive-site.xml"])
+def test_a_configuration_file_keeps_its_precedence_over_a_copy_in_a_jar(host: Installation, entry: str) -> None:
+    host.add_jar("extra.jar", entry)
+    host.build()
+    assert not host.is_unchanged(host.argv())
+    write(Path(host.conf, "hive-site.xml"))
+    assert host.is_unchanged(host.argv())
+
+
+@pytest.mark.parametrize("changed", ["jdk/lib/modules", "jdk/lib/server/libjvm.so", "spark/jars/new.jar"])
+def test_a_stale_archive_is_unused_and_is_replaced(host: Installation, changed: str) -> None:
+    assert not class_archive.is_stale(host.home)
+    old = host.build()
+    assert not class_archive.is_stale(host.home)
+    zipfile.ZipFile(host.root / changed, "w").close()
+    assert class_archive.is_stale(host.home) and host.is_unchanged(host.argv())
+    new = host.build()
+    assert new != old and {path.name for path in new.parent.iterdir()} == {new.name, "manifest.json"}
+    assert not class_archive.is_stale(host.home)
+
+
+def test_the_status_warns_about_a_stale_archive() -> None:
+    hosts = [Host(name, frozenset({"spark_workers"}), {"address": name, "stale_archive": name == "old"}) for name in ("old", "new")]
+    warnings = judge(Cluster("lab", "sparkd", "4.3.0", "NONE", "spark://a:7077"), hosts)["warnings"]
+    assert [text.partition(",")[0] for text in warnings if "class data archive" in text] == ["jobs start more slowly on old"]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can run the training job as another account")
+def test_the_training_job_is_unprivileged_and_supplies_only_class_names(host: Installation) -> None:
+    os.umask(0o077)
+    archive = host.build("nobody")
+    assert archive.read_text() == f"uid/{pwd.getpwnam('nobody').pw_uid} id: 1\n"
+    states = [path.stat() for path in (archive.parent, archive, archive.with_name("manifest.json"))]
+    assert [(state.st_uid, state.st_mode & 0o777) for state in states] == [(0, 0o755), (0, 0o444), (0, 0o644)]
+
+
+def test_the_module_builds_once_and_only_warns_about_problems(
+    host: Installation, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    warnings: list[str] = []
+    monkeypatch.setattr(class_archives.AnsibleModule, "warn", lambda _, text: warnings.append(text))
+
+    def changed(**more: Any) -> bool:
+        arguments = {"homes": [host.home], "java_home": str(host.root / "jdk"), "python": "python3", "conf_dir": host.conf}
+        with patch_module_args(arguments | more), pytest.raises(SystemExit) as ended:
+            class_archives.main()
+        assert ended.value.code == 0
+        return bool(json.loads(capsys.readouterr().out)["changed"])
+
+    assert [changed(_ansible_check_mode=True), changed(), changed(), changed(_ansible_check_mode=True)] == [True, True, False, False]
+    assert changed(_ansible_check_mode=True, changed_paths=[f"{host.home}/jars/extra.jar"])
+    assert not warnings
+    host.add_jar("extra.jar", "log4j2.properties")
+    assert changed() and "contain log4j2.properties" in warnings.pop()
+    host.add_jar("extra.jar")
+    write(Path(host.home, "bin/spark-submit"), "#!/bin/sh\necho OutOfMemoryError >&2\nexit 3\n")
+    assert not changed() and "the training job exited with code 3: OutOfMemoryError" in warnings[0]
+    assert len(list(Path(host.home, class_archive.DIRECTORY).iterdir())) == 2
+
+
+def through_hook(host: Installation, *arguments: str, script: str = "spark-class", python: str = sys.executable) -> list[str]:
+    """Return the arguments that Java gets from a script that ends like Spark's spark-class."""
+    with tempfile.TemporaryDirectory(dir=host.root) as name:
+        Path(name, "python3").symlink_to(python)
+        shutil.copy(class_archive.__file__, name)
+        write(Path(name, script), '#!/usr/bin/env bash\nset -u\nexec "$@"\n')
+        environment = {"PATH": os.environ["PATH"], "SPARK_HOME": host.home, "BASH_ENV": shutil.copy(HOOK, name)}
+        done = subprocess.run([f"{name}/{script}", host.java, *arguments], env=environment, capture_output=True, check=True)
+    assert done.stderr == b""
+    return [os.fsdecode(word) for word in done.stdout.split(b"\0")[:-1]]
+
+
+def test_the_hook_changes_only_the_options_of_spark_submits_jvm(host: Installation) -> None:
+    archive, options = host.build(), ["-cp", f"{host.conf}/:{host.jars}"]
+    rest = [SUBMIT, "", "a b\n'$x*", "\udcff", "-Xshare:off", "-cp", ""]
+    expected = [f"-XX:SharedArchiveFile={archive}", "-Xlog:cds*=off", "-cp", f"{host.jars}:{host.conf}/", *rest]
+    assert through_hook(host, *options, *rest) == expected
+    assert through_hook(host, *options, *rest, script="other") == [*options, *rest]
+    assert through_hook(host, *options, *rest, python="/missing") == [*options, *rest]
+    assert through_hook(host, *options, "org.apache.spark.deploy.master.Master")[:2] == options
+
+
+@pytest.mark.parametrize(("content", "used"), [('"-Da=b"', True), ('"-Djava.system.class.loader=Own"', False)])
+def test_the_hook_reads_argument_files(host: Installation, content: str, used: bool) -> None:
+    host.build()
+    write(host.root / "options", content)
+    assert ("-Xlog:cds*=off" in through_hook(host, "-cp", f"{host.conf}/:{host.jars}", f"@{host.root}/options", SUBMIT)) == used
