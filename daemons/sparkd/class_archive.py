@@ -4,7 +4,8 @@ sparkd's worker imports this file. For the JVMs of spark-submit, templates/class
 only the standard library. plugins/module_utils/install/archive_build.py builds the archive.
 
 Java uses an archive only if the class path begins with the archive's class path, which must not contain a directory with files. Spark puts
-its configuration directory first. That directory therefore moves behind the jars, which has no effect if they have no name in common.
+its configuration directory first. FIRST_JAR takes that place. Its manifest refers to the directory by a URL, which the class loader follows
+and the archive's validation ignores. Java therefore searches the same locations in the same order as without the archive.
 """
 
 from __future__ import annotations
@@ -18,10 +19,11 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
-#: The directory in SPARK_HOME. It contains the archive FINGERPRINT.jsa and the manifest.
+#: The directory in SPARK_HOME that contains the archive.
 DIRECTORY = "class-archive"
-#: The manifest has the keys "java" (the command) and "names" (the top-level files and directories in the jars).
-MANIFEST = f"{DIRECTORY}/manifest.json"
+FIRST_JAR = f"{DIRECTORY}/conf.jar"
+#: A JSON object with the arguments "java" and "conf" of the last successful build.
+RECORD = f"{DIRECTORY}/built-with.json"
 _SUBMIT = "org.apache.spark.deploy.SparkSubmit"
 _OPTION_VARIABLES = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")
 #: Matches options that configure class sharing or loading themselves, that read unknown options from a file, or that need another archive.
@@ -41,36 +43,31 @@ def jar_entries(home: str) -> list[str]:
     return [*(first if any(jars.glob("spark-core_2.13-4.*.jar")) else []), f"{jars}/*"]
 
 
-def fingerprint(java: str, home: str) -> str:
-    """Return a digest that changes when the JVM or a jar changes. Raises OSError."""
-    java_home = Path(java).resolve().parent.parent
+def path_for(java: str, home: str, conf: str) -> Path:
+    """Return the archive's path, which changes with the JVM, the jars and the configuration directory's path. Raises OSError."""
+    java_home, root = Path(java).resolve().parent.parent, Path(home).resolve()
     # The jars are not sorted, because Java expands jars/* in the order of the directory.
-    files = [java_home / "lib/modules", java_home / "lib/server/libjvm.so", *(Path(home).resolve() / "jars").iterdir()]
+    files = [java_home / "lib/modules", java_home / "lib/server/libjvm.so", root / FIRST_JAR, *(root / "jars").iterdir()]
     states = [(str(path), status.st_size, status.st_mtime_ns) for path in files for status in (path.stat(),)]
-    return hashlib.sha256(json.dumps(states).encode()).hexdigest()[:16]
+    digest = hashlib.sha256(json.dumps([str(Path(conf).resolve()), states]).encode()).hexdigest()
+    return Path(home, DIRECTORY, f"{digest[:16]}.jsa")
 
 
-def path_for(java: str, home: str) -> Path:
-    """Return the path of the archive for this JVM and the current jars. The file may not exist. Raises OSError."""
-    return Path(home, DIRECTORY, f"{fingerprint(java, home)}.jsa")
+def is_current(java: str, home: str, conf: str) -> bool:
+    """Return whether a matching archive exists."""
+    try:
+        return path_for(java, home, conf).exists()
+    except OSError:
+        return False
 
 
 def is_stale(home: str) -> bool:
     """Return whether an installation has an archive that no longer matches its JVM or its jars."""
     try:
-        java = json.loads(Path(home, MANIFEST).read_bytes())["java"]
+        built = json.loads(Path(home, RECORD).read_bytes())
+        return not is_current(built["java"], home, built["conf"])
     except (OSError, ValueError, KeyError):
         return False
-    try:
-        return not path_for(java, home).exists()
-    except OSError:
-        return True
-
-
-def shadowed(conf: str, home: str) -> list[str]:
-    """Return the names in the directory `conf` that also exist in a jar. Raises OSError, ValueError, KeyError."""
-    names = set(json.loads(Path(home, MANIFEST).read_bytes())["names"])
-    return sorted(path.name for path in Path(conf).iterdir() if path.name in names)
 
 
 def is_compatible(options: Sequence[str]) -> bool:
@@ -87,16 +84,17 @@ def with_archive(
     try:
         at = options.index("-cp") + 1
         conf, *rest = options[at].split(":")
-        archive, jars = path_for(shutil.which(java, path=environment.get("PATH")) or java, home), jar_entries(home)
-        # A user's own class path comes before the configuration directory, and must keep its precedence.
-        usable = archive.exists() and rest[: len(jars)] == jars and Path(conf).is_absolute() and not shadowed(conf, home)
+        archive, jars = path_for(shutil.which(java, path=environment.get("PATH")) or java, home, conf), jar_entries(home)
+        # Archived classes would override the classes of a user's own class path, and any classes in the configuration directory.
+        usable = archive.exists() and rest[: len(jars)] == jars and Path(conf).is_absolute() and not any(Path(conf).rglob("*.class"))
         if not usable or not is_compatible([*map(expand, options), *(environment.get(name, "") for name in _OPTION_VARIABLES)]):
             return list(options)
     except (OSError, ValueError, LookupError, RuntimeError):  # Path.resolve raises RuntimeError for a symlink loop.
         return list(options)
     # If Java rejects the archive, it continues without it, but would print a warning to the job's stdout.
     flags = [f"-XX:SharedArchiveFile={archive}", "-Xlog:cds*=off"]
-    return [*flags, *options[:at], ":".join([*jars, conf, *rest[len(jars) :]]), *options[at + 1 :]]
+    # The directory is also listed after the jars, for programs that read java.class.path.
+    return [*flags, *options[:at], ":".join([f"{home}/{FIRST_JAR}", *jars, conf, *rest[len(jars) :]]), *options[at + 1 :]]
 
 
 def _content(option: str) -> str:

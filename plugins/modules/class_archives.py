@@ -3,8 +3,6 @@
 
 from __future__ import annotations
 
-import contextlib
-
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import archive_build
@@ -31,7 +29,7 @@ options:
     type: str
     required: true
   conf_dir:
-    description: Spark's configuration directory. The module warns if a file in it prevents the use of an archive.
+    description: Spark's configuration directory. Only jobs with this directory use an archive.
     type: str
     required: true
   changed_paths:
@@ -77,21 +75,15 @@ def main() -> None:
     for home in module.params["homes"]:
         new_jars = any(path.startswith(f"{home}/") and path.endswith(".jar") for path in module.params["changed_paths"])
         try:
-            if (module.check_mode and new_jars) or not archive_build.is_current(java, home):
+            if (module.check_mode and new_jars) or not class_archive.is_current(java, home, conf_dir):
                 if not module.check_mode:
-                    archive_build.build(java, home, module.params["python"])
+                    archive_build.build(java, home, conf_dir, module.params["python"])
                 built.append(home)
         except archive_build.BuildError as error:
             module.warn(
                 f"Jobs start without a class data archive, because its build failed for {home}: {error}. "
                 "Fix the cause and run site.yml again, or set spark_class_archive: false."
             )
-        with contextlib.suppress(OSError, ValueError, KeyError):
-            if names := class_archive.shadowed(conf_dir, home):
-                module.warn(
-                    f"Jobs start without the class data archive, because both {conf_dir} and a jar in {home}/jars contain "
-                    f"{', '.join(names)}. Remove one of the copies, or set spark_class_archive: false."
-                )
     module.exit_json(changed=bool(built), built=built)
 
 

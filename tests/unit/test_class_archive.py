@@ -10,7 +10,6 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import zipfile
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -46,15 +45,11 @@ class Installation:
     def __post_init__(self) -> None:
         self.home, self.java, self.conf = (str(self.root / name) for name in ("spark", "jdk/bin/java", "conf"))
         self.jars = f"{self.home}/jars/*"
-
-    def add_jar(self, name: str, *entries: str) -> None:
-        with zipfile.ZipFile(Path(self.home, "jars", name), "w") as jar:
-            for entry in entries:
-                jar.writestr(entry, "")
+        self.archived = f"{self.home}/class-archive/conf.jar:{self.jars}:{self.conf}/"
 
     def build(self, user: str = "") -> Path:
-        archive_build.build(self.java, self.home, "python3", user or getpass.getuser())
-        return class_archive.path_for(self.java, self.home)
+        archive_build.build(self.java, self.home, self.conf, "python3", user or getpass.getuser())
+        return class_archive.path_for(self.java, self.home, self.conf)
 
     def argv(self, *options: str, class_path: tuple[str, ...] = (), memory_mb: int = 512, **environment: str) -> list[str]:
         """Return the command line that the worker builds."""
@@ -74,18 +69,16 @@ def host() -> Iterator[Installation]:
         found = Installation(Path(name))
         found.root.chmod(0o755)
         files = {"jdk/bin/java": JAVA, "jdk/lib/modules": "", "jdk/lib/server/libjvm.so": "", "conf/log4j2.properties": ""}
-        for path, text in (files | {"spark/bin/spark-submit": TRAINING}).items():
+        for path, text in (files | {"spark/bin/spark-submit": TRAINING, "spark/jars/spark-core_2.12-3.5.9.jar": ""}).items():
             write(found.root / path, text)
-        (found.root / "spark/jars").mkdir()
-        found.add_jar("spark-core_2.12-3.5.9.jar", "org/apache/spark/SparkEnv.class")
         yield found
     os.umask(umask)
 
 
-def test_the_jars_come_first_and_the_users_options_last(host: Installation) -> None:
+def test_the_archive_is_added_before_the_users_options(host: Installation) -> None:
     assert host.is_unchanged(host.argv())
     archive = host.build()
-    class_path = f"{host.jars}:{host.conf}/:/hadoop"
+    class_path = f"{host.archived}:/hadoop"
     expected = [f"-XX:SharedArchiveFile={archive}", "-Xlog:cds*=off", "-cp", class_path, "-Xmx512M", "-Xlog:gc", "Main"]
     assert host.argv("-Xlog:gc", HADOOP_CONF_DIR="/hadoop")[1:] == expected
 
@@ -105,12 +98,12 @@ def test_a_users_class_path_or_a_large_heap_turns_the_archive_off(host: Installa
     assert [host.is_unchanged(host.argv(memory_mb=gib * 1024)) for gib in (31, 32)] == [False, True]
 
 
-@pytest.mark.parametrize("entry", ["hive-site.xml", "META-INF/versions/11/hive-site.xml"])
-def test_a_configuration_file_keeps_its_precedence_over_a_copy_in_a_jar(host: Installation, entry: str) -> None:
-    host.add_jar("extra.jar", entry)
+def test_another_configuration_directory_or_a_class_in_it_turns_the_archive_off(host: Installation) -> None:
     host.build()
-    assert not host.is_unchanged(host.argv())
-    write(Path(host.conf, "hive-site.xml"))
+    (host.root / "link").symlink_to(host.conf)
+    assert host.argv(SPARK_CONF_DIR=f"{host.root}/link")[2] == "-Xlog:cds*=off"
+    assert host.argv(SPARK_CONF_DIR=str(host.root))[1:3] == ["-cp", f"{host.root}/:{host.jars}"]
+    write(Path(host.conf, "org/apache/spark/SparkEnv.class"))
     assert host.is_unchanged(host.argv())
 
 
@@ -119,10 +112,10 @@ def test_a_stale_archive_is_unused_and_is_replaced(host: Installation, changed: 
     assert not class_archive.is_stale(host.home)
     old = host.build()
     assert not class_archive.is_stale(host.home)
-    zipfile.ZipFile(host.root / changed, "w").close()
+    write(host.root / changed, "new")
     assert class_archive.is_stale(host.home) and host.is_unchanged(host.argv())
     new = host.build()
-    assert new != old and {path.name for path in new.parent.iterdir()} == {new.name, "manifest.json"}
+    assert new != old and {path.name for path in new.parent.iterdir()} == {new.name, "conf.jar", "built-with.json"}
     assert not class_archive.is_stale(host.home)
 
 
@@ -137,8 +130,8 @@ def test_the_training_job_is_unprivileged_and_supplies_only_class_names(host: In
     os.umask(0o077)
     archive = host.build("nobody")
     assert archive.read_text() == f"uid/{pwd.getpwnam('nobody').pw_uid} id: 1\n"
-    states = [path.stat() for path in (archive.parent, archive, archive.with_name("manifest.json"))]
-    assert [(state.st_uid, state.st_mode & 0o777) for state in states] == [(0, 0o755), (0, 0o444), (0, 0o644)]
+    states = [path.stat() for path in (archive.parent, *archive.parent.iterdir())]
+    assert [(state.st_uid, state.st_mode & 0o777) for state in states] == [(0, 0o755), *[(0, 0o444)] * 3]
 
 
 def test_the_module_builds_once_and_only_warns_about_problems(
@@ -157,12 +150,10 @@ def test_the_module_builds_once_and_only_warns_about_problems(
     assert [changed(_ansible_check_mode=True), changed(), changed(), changed(_ansible_check_mode=True)] == [True, True, False, False]
     assert changed(_ansible_check_mode=True, changed_paths=[f"{host.home}/jars/extra.jar"])
     assert not warnings
-    host.add_jar("extra.jar", "log4j2.properties")
-    assert changed() and "contain log4j2.properties" in warnings.pop()
-    host.add_jar("extra.jar")
+    write(Path(host.home, "jars/extra.jar"))
     write(Path(host.home, "bin/spark-submit"), "#!/bin/sh\necho OutOfMemoryError >&2\nexit 3\n")
     assert not changed() and "the training job exited with code 3: OutOfMemoryError" in warnings[0]
-    assert len(list(Path(host.home, class_archive.DIRECTORY).iterdir())) == 2
+    assert len(list(Path(host.home, class_archive.DIRECTORY).iterdir())) == 3 and class_archive.is_stale(host.home)
 
 
 def through_hook(host: Installation, *arguments: str, script: str = "spark-class", python: str = sys.executable) -> list[str]:
@@ -180,7 +171,7 @@ def through_hook(host: Installation, *arguments: str, script: str = "spark-class
 def test_the_hook_changes_only_the_options_of_spark_submits_jvm(host: Installation) -> None:
     archive, options = host.build(), ["-cp", f"{host.conf}/:{host.jars}"]
     rest = [SUBMIT, "", "a b\n'$x*", "\udcff", "-Xshare:off", "-cp", ""]
-    expected = [f"-XX:SharedArchiveFile={archive}", "-Xlog:cds*=off", "-cp", f"{host.jars}:{host.conf}/", *rest]
+    expected = [f"-XX:SharedArchiveFile={archive}", "-Xlog:cds*=off", "-cp", host.archived, *rest]
     assert through_hook(host, *options, *rest) == expected
     assert through_hook(host, *options, *rest, script="other") == [*options, *rest]
     assert through_hook(host, *options, *rest, python="/missing") == [*options, *rest]

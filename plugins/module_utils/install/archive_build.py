@@ -7,11 +7,11 @@ training job therefore produces only a list of class names. Root then dumps thes
 from __future__ import annotations
 
 import contextlib
+import io
 import json
 import os
 import pwd
 import re
-import shutil
 import signal
 import subprocess
 import tempfile
@@ -51,51 +51,48 @@ class BuildError(Exception):
     """A step of the build failed."""
 
 
-def is_current(java: str, home: str) -> bool:
-    """Return whether the archive exists and matches the JVM and the jars."""
-    try:
-        return class_archive.path_for(java, home).exists() and Path(home, class_archive.MANIFEST).exists()
-    except OSError:
-        return False
-
-
 def class_list(text: str) -> str:
     """Return the lines of an untrusted class list that root may pass to Java."""
     return "".join(f"{line}\n" for line in text.splitlines() if _CLASS_LINE.fullmatch(line.rstrip()))
 
 
-def top_level_names(home: str) -> list[str]:
-    """Return the names of the top-level files and directories in Spark's jars. Raises OSError, BadZipFile."""
-    names = set()
-    for path in Path(home, "jars").glob("*.[jJ][aA][rR]"):
-        with zipfile.ZipFile(path) as jar:
-            names |= {re.sub(r"^META-INF/versions/\d+/", "", name).partition("/")[0] for name in jar.namelist()}
-    return sorted(names)
+def first_jar(conf: str) -> bytes:
+    """Return a jar that only adds the directory `conf` to the class path."""
+    content = io.BytesIO()
+    with zipfile.ZipFile(content, "w") as jar:
+        jar.writestr("META-INF/MANIFEST.MF", f"Manifest-Version: 1.0\nClass-Path: {Path(conf).resolve().as_uri()}/\n")
+    return content.getvalue()
 
 
-def build(java: str, home: str, python: str, user: str = "nobody") -> None:
-    """Build the archive and remove older ones. Running JVMs keep the archive that they have mapped. Raises BuildError."""
+def build(java: str, home: str, conf: str, python: str, user: str = "nobody") -> None:
+    """Build the archive and remove older ones. Running JVMs keep the files that they have opened. Raises BuildError."""
+    directory, jar, record = (Path(home, name) for name in (class_archive.DIRECTORY, class_archive.FIRST_JAR, class_archive.RECORD))
     try:
-        archive, directory = class_archive.path_for(java, home), Path(home, class_archive.DIRECTORY)
         directory.mkdir(exist_ok=True)
         directory.chmod(0o755)
+        _publish(jar, first_jar(conf))
+        archive = class_archive.path_for(java, home, conf)
         # /tmp may be too small, or may forbid the native libraries that Spark unpacks.
         with tempfile.TemporaryDirectory(dir=directory) as name:
             scratch = Path(name)
             scratch.chmod(0o755)
-            (scratch / "classes").write_text(class_list(_train(java, home, python, pwd.getpwnam(user), scratch)))
+            classes = class_list(_train(java, home, python, pwd.getpwnam(user), scratch))
+            _publish(scratch / "classes", classes.encode())
             options = ["-Xshare:dump", "-Xmx1g", "-XX:SharedClassListFile=classes", "-XX:SharedArchiveFile=new.jsa"]
-            _run("java -Xshare:dump", [java, *options, "-cp", ":".join(class_archive.jar_entries(home))], scratch, {})
-            manifest = json.dumps({"java": java, "names": top_level_names(home)}).encode()
-            atomic_files.write(Path(home, class_archive.MANIFEST), manifest, durable=True, prepare=lambda path: path.chmod(0o644))
+            _run("java -Xshare:dump", [java, *options, "-cp", ":".join([str(jar), *class_archive.jar_entries(home)])], scratch, {})
             with (scratch / "new.jsa").open("rb") as file:
                 os.fchmod(file.fileno(), 0o444)
                 os.fsync(file.fileno())  # Java does not verify the content, and could crash on a file that a power failure has damaged.
+            _publish(record, json.dumps({"java": java, "conf": conf}).encode())
             (scratch / "new.jsa").replace(archive)
-        for path in set(directory.iterdir()) - {archive, Path(home, class_archive.MANIFEST)}:
-            shutil.rmtree(path) if path.is_dir() else path.unlink()
-    except (OSError, KeyError, zipfile.BadZipFile) as error:
+        for path in set(directory.iterdir()) - {archive, jar, record}:
+            untrusted_files.remove(path)
+    except (OSError, KeyError) as error:
         raise BuildError(str(error)) from error
+
+
+def _publish(path: Path, content: bytes) -> None:
+    atomic_files.write(path, content, 0o444, durable=True, prepare=lambda temporary: temporary.chmod(0o444))
 
 
 def _train(java: str, home: str, python: str, account: pwd.struct_passwd, scratch: Path) -> str:

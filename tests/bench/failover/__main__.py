@@ -23,11 +23,12 @@ from typing import Any
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent.parent
 TEST_FOLDERS = ("", "integration", "integration/sparkd", "simulation", "unit", "unit/sparkd")
-for folder in (*(ROOT / "tests" / name for name in TEST_FOLDERS), ROOT / "daemons", HERE):
+for folder in (*(ROOT / "tests" / name for name in TEST_FOLDERS), ROOT / "daemons", ROOT / "collections", HERE):
     sys.path.insert(0, str(folder))
 
 import apache_rows
 import application_rows
+import archive_rows
 import gpu_rows
 import launcher_rows
 import queue_rows
@@ -498,6 +499,28 @@ def run_beside(
                         print_line(f"  {row.name}: {who} {value:.3f} s")
 
 
+def run_archive(bench: Bench, scratch: Path, with_apache: bool) -> None:
+    """Add two rows for each job: its time with the class data archive beside Apache's without one, and the ratio on sparkd."""
+    if not bench.selects("archive"):
+        return
+    rows = {}
+    for key, title in archive_rows.TITLES.items():
+        # Two runs of the same jobs differ by several percent.
+        limit = {"client": 0.65, "jobs": 1.05}.get(key)
+        times = bench.rows[f"archive-{key}"] = Row(title, note="only sparkd has the class data archive")
+        ratios = bench.rows[f"archive-{key}-ratio"] = Row("- relative to sparkd without the archive", "times", median_bound=limit)
+        rows[key] = times, ratios
+    try:
+        for found in archive_rows.rounds(scratch, bench.beside_runs, with_apache):
+            for key, (times, ratios) in rows.items():
+                times.sparkd.append(found["archive"][key])
+                times.apache += [found["apache"][key]] if key in found.get("apache", {}) else []
+                ratios.sparkd.append(found["archive"][key] / found["sparkd"][key])
+                print_line(f"  {times.name}: {times.sparkd[-1]:.2f} s with the archive, {found['sparkd'][key]:.2f} s without")
+    except Exception as error:
+        rows["client"][0].failed = f"{type(error).__name__}: {first_line(error)}"
+
+
 def run_scale(bench: Bench, rows: dict[str, Row | None], scratch: Path) -> None:
     """Kill the leader of a large cluster three times, and add one value per failover to each scale row."""
     if not any(row for key, row in rows.items() if key.startswith("scale-")):
@@ -542,6 +565,7 @@ def main() -> int:
             run_apache(bench, rows, scratch)
             run_beside(bench, (rows["first-result"], rows["short-jobs"]), application_rows.submitted, {}, scratch)
             run_beside(bench, (rows["secure-shuffle"],), security_rows.shuffle, security_rows.AUTH, scratch)
+        run_archive(bench, scratch / "archive", not given.no_apache)
         run_sparkd(bench, rows, scratch)
     workloads = run_workloads(bench)
     run_longest_events(bench)

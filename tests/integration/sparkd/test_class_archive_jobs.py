@@ -2,28 +2,26 @@
 
 from __future__ import annotations
 
-import os
 import re
 import shutil
 import subprocess
-import sys
 import zipfile
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from archived_homes import archived_home
-from pyspark_apps import environment
+from archived_homes import add_archive, cluster_of, linked_home
 from spark_programs import MARGIN_S, home_of
 
 from sparkd.client import new_request_id
-from sparkd.up import LocalCluster
 
 PROGRAM = """\
 from pyspark import SparkContext
 
 context = SparkContext()
 print(context.parallelize(range(10), 1).sum())
+loader = context._jvm.ClassLoader.getSystemClassLoader()
+print(loader.getResource("").toString(), loader.getResource("log4j2.properties").toString())
 context.stop()
 """
 SUBMIT, EXECUTOR = "org.apache.spark.deploy.SparkSubmit", "org.apache.spark.executor.Executor"
@@ -33,7 +31,10 @@ ARCHIVE = "shared objects file"
 @pytest.fixture(scope="module")
 def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, str]]:
     home = tmp_path_factory.mktemp("archived")
-    yield archived_home(home_of("4.3"), home)
+    environ = linked_home(home_of("4.3"), home)
+    with zipfile.ZipFile(home / "jars/extra.jar", "w") as jar:
+        jar.writestr("log4j2.properties", "rootLogger.level = off")
+    yield add_archive(environ)
     shutil.rmtree(home)
 
 
@@ -61,14 +62,12 @@ def test_drivers_and_executors_use_the_archive_unless_they_have_a_class_path(
 
     home, program = Path(installed["SPARK_HOME"]), tmp_path / "program.py"
     program.write_text(PROGRAM)
-    shape = {"masters": 1, "workers": 1, "cores": 2, "memory_mb": 1100, "recovery": "filesystem"}
-    with LocalCluster(tmp_path / "cluster", environ={**os.environ, **installed, "PYSPARK_PYTHON": sys.executable}, **shape) as cluster:
+    with cluster_of(installed, tmp_path / "cluster") as cluster:
         cluster.wait_alive(workers=1)
-        environ = environment(home, tmp_path / "conf", properties("client") | {"spark.authenticate": "false"}) | installed
-        command = [home / "bin/spark-submit", "--master", cluster.master_url, program]
-        done = subprocess.run(command, env=environ, cwd=tmp_path, capture_output=True, text=True, timeout=MARGIN_S)
-        assert done.stdout == "45\n", done.stdout + done.stderr[-4000:]
-        assert re.search(r"(?m)^\d{4}-\d\d-\d\dT\S+ INFO SparkContext: ", done.stderr), "the test's log4j2.properties was not applied"
+        given = [word for key, value in properties("client").items() for word in ("--conf", f"{key}={value}")]
+        command = [home / "bin/spark-submit", "--master", cluster.master_url, *given, program]
+        done = subprocess.run(command, env=installed, cwd=tmp_path, capture_output=True, text=True, timeout=MARGIN_S)
+        assert done.stdout == f"45\nfile:{home}/conf/ file:{home}/conf/log4j2.properties\n", done.stdout + done.stderr[-4000:]
         assert [source(tmp_path / "client-driver", SUBMIT), source(tmp_path / "client-executor", EXECUTOR)] == [ARCHIVE, ARCHIVE]
 
         shadowing = properties("cluster") | {"spark.executor.extraClassPath": str(users_jar)}
@@ -82,8 +81,7 @@ def test_drivers_and_executors_use_the_archive_unless_they_have_a_class_path(
 def submit_source(installed: dict[str, str], directory: Path, java_options: str, *arguments: str) -> str:
     """Run `spark-submit --version`, assert that its stdout is empty, and return where its main class came from."""
     home = Path(installed["SPARK_HOME"])
-    environ = environment(home, directory / "conf") | installed
-    environ["SPARK_SUBMIT_OPTS"] += f" -Xlog:class+load:file={directory}/loaded {java_options}"
+    environ = installed | {"SPARK_SUBMIT_OPTS": f"-Xlog:class+load:file={directory}/loaded {java_options}"}
     command = [str(home / "bin/spark-submit"), *arguments, "--version"]
     done = subprocess.run(command, env=environ, capture_output=True, text=True, timeout=MARGIN_S)
     assert (done.returncode, done.stdout) == (0, ""), done.stderr
