@@ -117,10 +117,10 @@ def _train(java: str, home: str, python: str, account: pwd.struct_passwd, scratc
 
 
 def _run(step: str, command: Sequence[str], directory: Path, environment: dict[str, str], **credentials: Any) -> None:
-    """Run a command at the lowest priority, so that it does not delay the host's daemons and jobs. Raises BuildError, OSError."""
+    """Run a command, and kill any processes that it leaves. Raises BuildError, OSError."""
     with tempfile.TemporaryFile() as log:
         process = subprocess.Popen(
-            ["nice", "-n", "19", *command],
+            command,
             cwd=directory,
             env={"PATH": "/usr/local/bin:/usr/bin:/bin", **environment},
             stdin=subprocess.DEVNULL,
