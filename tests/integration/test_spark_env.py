@@ -40,7 +40,7 @@ CASES: dict[str, dict[str, Any]] = {
     },
     "shuffle": {"spark_shuffle_service": True, "spark_shuffle_port": 7400, "spark_defaults": {"spark.z": 1}},
     "packages": {"spark_python_packages": ["pandas<3", "pyarrow"]},
-    "archive": {"spark_class_archive": True, "cluster_python": "{{ out_root }}/python3"},
+    "archive": {"spark_class_archive": True},
     "patient": {"spark_defaults": {"spark.network.timeout": "600s"}},
     "written": {
         "spark_defaults": {"spark.a": None, "spark.b": ["x", "y"], "spark.eventLog.enabled": True, "spark.deploy.maxDrivers": 7},
@@ -198,11 +198,12 @@ def test_zookeeper(rendered: Path) -> None:
 
 
 def test_the_class_archive_is_added_to_spark_class_without_exporting_a_function(rendered: Path) -> None:
-    hook = rendered / "class_archive.sh"
-    hook.write_text(json.loads((rendered / "archive.json").read_text())[str(hook)]["content"])
+    hook, on_host, spark_env = rendered / "class_archive.sh", "/opt/spark-ha/class_archive.sh", rendered / "archive.spark-env.sh"
+    spark_env.write_text(spark_env.read_text().replace(on_host, str(hook)))
+    hook.write_text(json.loads((rendered / "archive.json").read_text())[on_host]["content"])
     assert environment(rendered, "archive")["BASH_ENV"] == str(hook)
     assert environment(rendered, "archive", BASH_ENV="/dev/null")["BASH_ENV"] == "/dev/null"
-    script = f"set -a; . {shlex.quote(str(rendered))}/archive.spark-env.sh; type -t exec; env"
+    script = f"set -a; . {shlex.quote(str(spark_env))}; type -t exec; env"
     output = subprocess.check_output(["bash", "-c", script, "bin/spark-class"], env={"PATH": os.environ["PATH"]}, text=True)
     assert output.startswith("function\n") and "BASH_FUNC" not in output
 

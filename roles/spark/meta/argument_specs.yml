@@ -8,6 +8,7 @@ argument_specs:
       - Writes spark-env.sh, spark-defaults.conf, workers, log4j2.properties, log4j2-daemon.properties and spark_conf_files to
         spark_conf_dir. Secrets go into daemon-secrets.opts, spark-env-secrets.sh and operator.token in the same directory.
       - Writes /etc/profile.d/spark-ha.sh, /etc/sudoers.d/spark-ha and, for event logs under /tmp, /etc/tmpfiles.d/spark-ha.conf.
+      - With spark_class_archive, builds class-archive/ in each Spark version, and writes class_archive.sh and .py to /opt/spark-ha.
       - This role starts and stops no daemon. The roles spark_master and spark_worker do that.
     options:
       spark_source: &source
