@@ -43,6 +43,11 @@ def jar_entries(home: str) -> list[str]:
     return [*(first if any(jars.glob("spark-core_2.13-4.*.jar")) else []), f"{jars}/*"]
 
 
+def class_path(home: str) -> str:
+    """Return the archive's class path."""
+    return f"{home}/{FIRST_JAR}:{home}/jars/*"
+
+
 def path_for(java: str, home: str, conf: str) -> Path:
     """Return the archive's path, which changes with the JVM, the jars and the configuration directory's path. Raises OSError."""
     java_home, root = Path(java).resolve().parent.parent, Path(home).resolve()
@@ -94,7 +99,7 @@ def with_archive(
     # If Java rejects the archive, it continues without it, but would print a warning to the job's stdout.
     flags = [f"-XX:SharedArchiveFile={archive}", "-Xlog:cds*=off"]
     # The directory is also listed after the jars, for programs that read java.class.path.
-    return [*flags, *options[:at], ":".join([f"{home}/{FIRST_JAR}", *jars, conf, *rest[len(jars) :]]), *options[at + 1 :]]
+    return [*flags, *options[:at], ":".join([class_path(home), conf, *rest[len(jars) :]]), *options[at + 1 :]]
 
 
 def _content(option: str) -> str:

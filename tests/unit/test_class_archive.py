@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import zipfile
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -28,7 +29,7 @@ from sparkd.rpc.spark.messages import Command
 HOOK = Path(__file__).resolve().parents[2] / "templates/class_archive.sh"
 SUBMIT = "org.apache.spark.deploy.SparkSubmit"
 #: The archive is a copy of the class list. Without -Xshare:dump, the script prints its arguments.
-JAVA = '#!/bin/sh\nif [ "$1" = -Xshare:dump ]; then cp classes new.jsa; else printf "%s\\0" "$@"; fi\n'
+JAVA = '#!/bin/sh\ncase $* in *-Xshare:dump*) cp classes new.jsa ;; *) printf "%s\\0" "$@" ;; esac\n'
 TRAINING = '#!/bin/sh\nprintf "uid/$(id -u) id: 1\\nEvil id: 2 super: 1 source: /tmp/evil.jar\\n" >../loaded\n'
 
 
@@ -104,6 +105,23 @@ def test_another_configuration_directory_or_a_class_in_it_turns_the_archive_off(
     assert host.argv(SPARK_CONF_DIR=f"{host.root}/link")[2] == "-Xlog:cds*=off"
     assert host.argv(SPARK_CONF_DIR=str(host.root))[1:3] == ["-cp", f"{host.root}/:{host.jars}"]
     write(Path(host.conf, "org/apache/spark/SparkEnv.class"))
+    assert host.is_unchanged(host.argv())
+
+
+def test_the_first_jar_lists_the_configuration_and_spark_4s_logging_jar(host: Installation) -> None:
+    for name in ("spark-core_2.13-4.3.0.jar", "slf4j-api-2.jar"):
+        write(Path(host.home, "jars", name))
+    host.build()
+    with zipfile.ZipFile(Path(host.home, class_archive.FIRST_JAR)) as jar:
+        manifest = jar.read("META-INF/MANIFEST.MF").decode().replace("\n ", "")
+    assert manifest.endswith(f"\nClass-Path: file://{host.conf}/ file://{host.home}/jars/slf4j-api-2.jar\n")
+    assert host.argv()[3:5] == ["-cp", host.archived]
+
+
+def test_an_archive_that_java_rejects_is_not_installed(host: Installation) -> None:
+    write(Path(host.java), JAVA + "case $* in *-Xshare:on*) exit 1 ;; esac\n")
+    with pytest.raises(archive_build.BuildError, match="-Xshare:on"):
+        host.build()
     assert host.is_unchanged(host.argv())
 
 

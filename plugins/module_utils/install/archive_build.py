@@ -56,11 +56,16 @@ def class_list(text: str) -> str:
     return "".join(f"{line}\n" for line in text.splitlines() if _CLASS_LINE.fullmatch(line.rstrip()))
 
 
-def first_jar(conf: str) -> bytes:
-    """Return a jar that only adds the directory `conf` to the class path."""
+def first_jar(home: str, conf: str) -> bytes:
+    """Return a jar whose manifest lists what precedes jars/* on Spark's class path. Raises OSError.
+
+    Spark 4 also lists one of its jars there. Java 21 would reject an archive whose own class path contains a jar twice.
+    """
+    urls = [f"{Path(conf).resolve().as_uri()}/", *(Path(path).resolve().as_uri() for path in class_archive.jar_entries(home)[:-1])]
+    wrapped = "\n ".join(re.findall(".{1,70}", f"Class-Path: {' '.join(urls)}"))
     content = io.BytesIO()
     with zipfile.ZipFile(content, "w") as jar:
-        jar.writestr("META-INF/MANIFEST.MF", f"Manifest-Version: 1.0\nClass-Path: {Path(conf).resolve().as_uri()}/\n")
+        jar.writestr("META-INF/MANIFEST.MF", f"Manifest-Version: 1.0\n{wrapped}\n")
     return content.getvalue()
 
 
@@ -70,7 +75,7 @@ def build(java: str, home: str, conf: str, python: str, user: str = "nobody") ->
     try:
         directory.mkdir(exist_ok=True)
         directory.chmod(0o755)
-        _publish(jar, first_jar(conf))
+        _publish(jar, first_jar(home, conf))
         archive = class_archive.path_for(java, home, conf)
         # /tmp may be too small, or may forbid the native libraries that Spark unpacks.
         with tempfile.TemporaryDirectory(dir=directory) as name:
@@ -78,8 +83,10 @@ def build(java: str, home: str, conf: str, python: str, user: str = "nobody") ->
             scratch.chmod(0o755)
             classes = class_list(_train(java, home, python, pwd.getpwnam(user), scratch))
             _publish(scratch / "classes", classes.encode())
-            options = ["-Xshare:dump", "-Xmx1g", "-XX:SharedClassListFile=classes", "-XX:SharedArchiveFile=new.jsa"]
-            _run("java -Xshare:dump", [java, *options, "-cp", ":".join([str(jar), *class_archive.jar_entries(home)])], scratch, {})
+            command = [java, "-Xmx1g", "-XX:SharedArchiveFile=new.jsa", "-cp", class_archive.class_path(home)]
+            _run("java -Xshare:dump", [*command, "-Xshare:dump", "-XX:SharedClassListFile=classes"], scratch, {})
+            # Jobs would not report that Java rejects the archive.
+            _run("java -Xshare:on", [*command, "-Xshare:on", "-version"], scratch, {})
             with (scratch / "new.jsa").open("rb") as file:
                 os.fchmod(file.fileno(), 0o444)
                 os.fsync(file.fileno())  # Java does not verify the content, and could crash on a file that a power failure has damaged.
