@@ -6,7 +6,7 @@
   any_errors_fatal: true
   tasks:
     - name: Start the drivers and record the services
-      ansible.builtin.include_tasks: step.yml
+      ansible.builtin.include_tasks: tasks/step.yml
       loop: [before_changes]
 
 - name: Add one user and remove another
@@ -32,7 +32,7 @@
   any_errors_fatal: true
   tasks:
     - name: Verify the services, the drivers and the credentials
-      ansible.builtin.include_tasks: step.yml
+      ansible.builtin.include_tasks: tasks/step.yml
       loop: [nothing_restarted, users_changed]
 
 - name: Retire the shared secret
@@ -48,5 +48,5 @@
   gather_facts: false
   tasks:
     - name: Verify that the masters reject the shared secret
-      ansible.builtin.include_tasks: step.yml
+      ansible.builtin.include_tasks: tasks/step.yml
       loop: [nothing_restarted, shared_secret_is_rejected]

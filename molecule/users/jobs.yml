@@ -11,7 +11,7 @@
 
     # Both hosts finish a step before the next step starts.
     - name: Run the steps
-      ansible.builtin.include_tasks: step.yml
+      ansible.builtin.include_tasks: tasks/step.yml
       loop:
         - start
         - list_targets

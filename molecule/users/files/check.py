@@ -330,7 +330,7 @@ def before_changes() -> None:
     Path("/root/services").write_text(services())
     shutil.copytree(PRIVATE / "bob", "/root/bob", dirs_exist_ok=True)
     user = list(ACCOUNTS)[HOSTS.index(HERE)]
-    shell(ACCOUNTS[user], f"sparkd submit --memory 64m -- /bin/sleep 3000")
+    shell(ACCOUNTS[user], "sparkd submit --memory 64m -- /bin/sleep 3000")
 
 
 @everywhere
