@@ -35,25 +35,29 @@ def program(scene: Scene, command: str, *options: str) -> tuple[str, ...]:
     )
 
 
-#: A shell script that creates a marker file ($1) if the drill's driver runs on this host. It searches for the driver's unique key ($2) in
-#: the command lines of all processes, and in the file in which drivers log their start ($3).
-_FOUND = r"""
-echo "$4"
-pgrep -f -- "$2" >/dev/null || grep -qs -- "\"id\":\"$2\"" "$3" || exit 0
-: >"$1"
+#: A shell script that waits until the driver with the key $1 has logged its second start in the file $2. The first start fails on purpose.
+#: A master reports RUNNING before the driver's program has started, so its state cannot be used.
+_SECOND_START = r"""
+for _ in $(seq 45); do
+  [ "$(grep -c -- "\"event\":\"start\",\"id\":\"$1\"" "$2")" -ge 2 ] && break
+  sleep 1
+done
 """
-#: A shell script that waits until the driver has logged its second start on this host. The first start fails on purpose. The Apache Master
-#: reports RUNNING before the driver's JVMs are up, so its state cannot be used. On other hosts, the script gives up after 10 s.
+#: A shell script that creates a marker file ($4) if the drill's driver runs on this host, and then waits for the second start. It searches
+#: for the driver's unique key in the command lines of all processes, and in the log of starts.
+_FOUND = r"""
+echo "$3"
+pgrep -f -- "$1" >/dev/null || grep -qs -- "\"id\":\"$1\"" "$2" || exit 0
+: >"$4"
+"""
+#: A shell script that waits up to 10 s for the driver's process on this host, and then for the second start.
 _BEGUN = r"""
 echo "$3"
 for _ in $(seq 10); do
   pgrep -f -- "$1" >/dev/null && here=yes && break
   sleep 1
 done
-for _ in ${here:+$(seq 45)}; do
-  [ "$(grep -c -- "\"event\":\"start\",\"id\":\"$1\"" "$2")" -ge 2 ] && break
-  sleep 1
-done
+[ -n "$here" ] || exit 0
 """
 #: The marker file. It is under /run, so a reboot removes it.
 _HERE = "/run/spark-ha-drill-here"
@@ -69,7 +73,7 @@ def _begun(scene: Scene, host: str, mark: str) -> Fault:
 
     The step injects no fault. It has the type Fault because only that step type can run commands on an arbitrary host.
     """
-    wait = faults.shell(_BEGUN, _search(mark), str(scene.settings.get("ran_file", "")), faults.NOT_HERE)
+    wait = faults.shell(_BEGUN + _SECOND_START, _search(mark), str(scene.settings.get("ran_file", "")), faults.NOT_HERE)
     what = "wait for the supervised driver's second attempt"
     return Fault(faults.name_of("begun-worker", host), host, what, (wait,), (("true",),), unit=scene.unit(faults.WORKER))
 
@@ -80,7 +84,7 @@ def _found(scene: Scene, host: str, mark: str) -> Fault:
     These steps must run on all workers before any worker is killed. Otherwise the restarted driver could be found on a second host.
     """
     search = _search(mark)
-    ask = faults.shell(_FOUND, _HERE, search, str(scene.settings.get("ran_file", "")), faults.NOT_HERE)
+    ask = faults.shell(_FOUND + _SECOND_START, search, str(scene.settings.get("ran_file", "")), faults.NOT_HERE, _HERE)
     forget = ("rm", "-f", _HERE)
     what = "find the worker that runs the driver"
     return Fault(faults.name_of("found-worker", host), host, what, (ask,), (forget,), unit=scene.unit(faults.WORKER))

@@ -328,19 +328,21 @@ def test_supervised_drivers_worker_is_located_first() -> None:
         ("down-worker-c", "c"),
     ]
     for fault in asked[:2]:
-        assert [command[5] for command in fault.inject] == ["[k]ey-1-supervised-1"]
+        assert [command[4] for command in fault.inject] == ["[k]ey-1-supervised-1"]
     for fault in asked[2:]:
         assert all(command[:2] == ("/bin/sh", "-c") and command[5] == same_faults.NOT_HERE for command in fault.inject)
 
 
-def test_apache_worker_is_killed_after_the_second_attempt_starts(tmp_path: Path) -> None:
+@pytest.mark.parametrize(("daemons", "waiting"), [("apache", "begun"), ("sparkd", "found")])
+def test_worker_is_killed_after_the_second_attempt_starts(tmp_path: Path, monkeypatch, daemons: str, waiting: str) -> None:
     """Only the driver's worker waits. The other workers return immediately."""
     ran = tmp_path / "ran.jsonl"
     ran.write_text('{"event":"start","id":"key-1-supervised-1","host":"b"}\n')
-    steps = steps_drivers.driver_supervise(scene(daemons="apache", settings={**scene().settings, "ran_file": str(ran)}))
+    monkeypatch.setattr(steps_drivers, "_HERE", str(tmp_path / "here"))
+    steps = steps_drivers.driver_supervise(scene(daemons=daemons, settings={**scene().settings, "ran_file": str(ran)}))
     names = [step.name for step in steps if isinstance(step, Fault)]
-    assert names[:3] == ["begun-worker-b", "begun-worker-c", names[2]] and "master" in names[2]
-    command = next(step for step in steps if isinstance(step, Fault)).inject[0]
+    assert daemons == "sparkd" or (names[:2] == ["begun-worker-b", "begun-worker-c"] and "master" in names[2])
+    command = next(step for step in steps if isinstance(step, Fault) and step.name == f"{waiting}-worker-b").inject[0]
     # A process with that name simulates the driver's JVM. The second attempt starts while the command is waiting.
     with subprocess.Popen([sys.executable, "-c", "input()", "key-1-supervised-1"], stdin=subprocess.PIPE) as driver:
         waits = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
