@@ -104,8 +104,7 @@ DEFAULTS: Mapping[str, Bounds] = {
         # Deleting the dead leader's ZooKeeper election node takes about 2 s. The election and Spark's recovery follow.
         "max_failover_s": 5,
         "max_median_failover_s": 4,
-        # The drill submits a driver at most every 10 s, and waits for the previous driver's JVM to exit first. A rejected submission is
-        # retried. These waits count towards the time until the new leader accepts its first submission.
+        # This covers the failover and one submission with its retries. The submitter's wait for its previous driver does not count.
         "max_first_submission_s": 30,
         # The time until all workers are registered with the new leader, which must first notify them of the failover. The limit includes no
         # wait for an unresponsive worker during the leader's recovery.

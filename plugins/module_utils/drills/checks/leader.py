@@ -108,9 +108,17 @@ def led_again(facts: Facts) -> Check:
 
 
 def _accepted(facts: Facts, begin: float, led: float) -> float | None:
-    """Return the seconds from `begin` to the first submission that was accepted after `led`, the time at which a new leader took over."""
-    ends = [one.end for one in facts.submissions.acknowledged if one.end > led]
-    return max(0.0, min(ends) - begin) if ends else None
+    """Return the seconds from `begin` to the first submission that was accepted after `led`, the time at which a new leader took over.
+
+    With the Apache daemons, the submitter waits for each driver to end before it submits again. The part of that wait after `led` does
+    not count, unless a master rejected the submission first, which shows that the cluster was not ready during the wait either.
+    """
+    first = min((one for one in facts.submissions.acknowledged if one.end > led), key=lambda one: one.end, default=None)
+    if first is None:
+        return None
+    idle_from = max(begin, led, *(one.end for one in facts.submissions.made if one.begin < first.begin))
+    idle = 0.0 if facts.sparkd or first.refusals else max(0.0, first.begin - idle_from)
+    return max(0.0, first.end - begin - idle)
 
 
 def first_submission(facts: Facts) -> Check:

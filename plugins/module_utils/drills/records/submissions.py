@@ -37,7 +37,7 @@ class Submission:
 
     Times use the monotonic clock of the submitting host.
 
-    `unknown` is true if the request was sent but got no response.
+    `unknown` is true if the request was sent but got no response. `refusals` counts the rejections that the submitter retried.
     """
 
     key: str
@@ -46,6 +46,7 @@ class Submission:
     driver: str | None
     error: str | None
     unknown: bool = False
+    refusals: int = 0
 
 
 @dataclass
@@ -238,7 +239,8 @@ def _submission(entry: dict[str, Any]) -> Submission | None:
         return None
     driver, error = entry["driver"], entry["error"]
     times = float(entry["begin"]), float(entry["end"])
-    return Submission(str(entry["key"]), *times, driver and str(driver), error and str(error), entry.get("unknown") is True)
+    unknown, refusals = entry.get("unknown") is True, int(entry.get("refusals", 0))
+    return Submission(str(entry["key"]), *times, driver and str(driver), error and str(error), unknown, refusals)
 
 
 def parse_runs(files: Mapping[str, Iterable[str]], prefix: str, hosts: Iterable[str] = ()) -> dict[str, list[Run]]:

@@ -411,6 +411,23 @@ def test_submission_accepted_by_the_old_leader_does_not_count() -> None:
     assert "accepted no submission" in Drill().have(submissions=lines[:2], new_submission=None).check("first_submission").why
 
 
+@pytest.mark.parametrize(
+    ("later", "seconds"),
+    [
+        pytest.param([submitted("k-2", 52, 4)], 4.65, id="accepted at once after a long wait"),
+        pytest.param([submitted("k-2", 22, 33)], 33.65, id="slow response"),
+        pytest.param([submitted("k-2", 20.3, 33)], 33.35, id="sent before the takeover"),
+        pytest.param([submitted("k-2", 52, 4, refusals=1)], 36.05, id="rejected and retried"),
+        pytest.param([submitted("k-2", 45, 6, driver=None), submitted("k-3", 55, 1)], 32.05, id="failed before"),
+    ],
+)
+def test_first_submission_excludes_only_the_sequential_submitters_wait(later: list[str], seconds: float) -> None:
+    drill = Drill(kind="apache").bound(max_first_submission_s=30).have(new_submission=None)
+    drill.have(submissions=[begin(), submitted("k-1", 18), *later])
+    assert value(drill, "first_submission") == pytest.approx(seconds, abs=0.01)
+    assert ok(drill, "first_submission") == (seconds <= 30)
+
+
 def test_first_submission_is_timed_from_the_fault_without_a_failover() -> None:
     assert value(untouched(), "first_submission") == pytest.approx(0.9, abs=0.01)
 
