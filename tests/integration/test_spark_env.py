@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import getpass
 import json
 import os
 import re
@@ -75,6 +76,13 @@ CASES: dict[str, dict[str, Any]] = {
         "spark_conf_dir": "{{ out_root }}/secure/conf",
         "sparkd_secrets_dir": "{{ out_root }}/secure/worker",
         "__sparkd_secrets": {"spark": "hidden-" + AWKWARD, "operator_token": "hidden-token", "rest": "hidden-key"},
+    },
+    "separate": {
+        "spark_daemons": "sparkd",
+        "cluster_secure": True,
+        "spark_separate_users": True,
+        "spark_conf_dir": "{{ out_root }}/separate",
+        "__sparkd_secrets": {"spark": "s", "daemons": "d", "operator_token": "t", "rest": "r"},
     },
 }
 HIVE_SITE = """<configuration>
@@ -377,6 +385,19 @@ def test_an_ordinary_user_gets_everything_but_the_secrets_and_a_warning(conf: Pa
     assert "thrift://metastore" in Path(env["SPARK_CONF_DIR"], "hive-site.xml").read_text()
     assert env["SPARK_DIST_CLASSPATH"] == str(conf)
     assert all(text in warnings for text in ("spark-env-secrets.sh", "spark-defaults.conf", "hive-site.xml", "usermod -aG spark"))
+
+
+def test_a_separate_user_gets_a_secret_and_keeps_the_configuration_directory(rendered: Path) -> None:
+    """Another directory would put the files in spark_conf_dir after the jars, and would turn off the class data archive."""
+    conf = rendered / "separate"
+    secret = conf / "users" / getpass.getuser() / "secret.opts"
+    secret.parent.mkdir(parents=True)
+    secret.touch()
+    (conf / "spark-env.sh").write_text(json.loads((rendered / "separate.json").read_text())[f"{conf}/spark-env.sh"]["content"])
+    env, _ = as_user(conf, *SUBMIT, SPARK_SUBMIT_OPTS="-Down=1")
+    assert (env["SPARK_CONF_DIR"], env.get("SPARK_DIST_CLASSPATH")) == (str(conf), None)
+    assert shlex.split(env["SPARK_SUBMIT_OPTS"]) == [f"@{secret}", "-Down=1"]
+    assert "SPARK_SUBMIT_OPTS" not in as_user(conf, "spark-class", "org.apache.spark.deploy.history.HistoryServer")[0]
 
 
 def test_a_member_of_the_group_gets_the_secrets(conf: Path) -> None:

@@ -262,6 +262,7 @@ def test_private_files_hold_only_their_users_credentials(tmp_path: Path) -> None
     plan = {str(file.path.relative_to(tmp_path)): file for file in private_files(tmp_path, accounts, json.loads(given["content"]))}
     assert plan["spark-gone"].state == plan["ada/connect.env"].state == "absent"
     assert plan["ada/spark-defaults.conf"].content == f"a b\nspark.authenticate.secret {secrets(chosen)['ada']}\n"
+    assert plan["ada/secret.opts"].content == f'"-Dspark.authenticate.secret={secrets(chosen)["ada"]}"\n'
     assert plan["spark-bob/connect.env"].content == "token"
     # Other accounts run spark-submit with the files of spark-shared and spark-ha, so those accounts must not own their files.
     files = (plan[f"{account}/spark-defaults.conf"] for account in ("ada", "spark-shared", "spark-ha"))

@@ -108,7 +108,7 @@ def application_properties(variables: Variables) -> dict[str, Any]:
     key_store = variables["cluster_application_key_store" if separate else "cluster_host_key_store"]
     auth = auth_properties(variables["__sparkd_secrets"]["spark"], variables["spark_auth_cipher"])
     if separate:
-        # Each user's copy of the file has that user's secret. Without a secret, a driver fails before it opens a port.
+        # spark-env.sh adds each user's own secret. Without a secret, a driver fails before it opens a port.
         del auth["spark.authenticate.secret"]
     return (
         auth

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import web_logins
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import property_line
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import java_argument_file, property_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.user_registry import Registry
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import users as users_file
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import CONNECT, SHARED_USER
@@ -34,6 +34,7 @@ def arguments(variables: Variables, defaults: str = "", connect: str = "") -> di
             accounts.append({"user": user.name, "name": user.account, "uid": uid, "readers": readers})
             private[user.account] = {
                 "spark-defaults.conf": f"spark.authenticate.secret {property_line(user.secret)}\n",
+                "secret.opts": java_argument_file({"spark.authenticate.secret": user.secret}),
                 "token": f"{web_logins.user_token(chosen['rest'], user)}\n",
                 "connect.env": connect if CONNECT in user.grants else "",
             }

@@ -16,3 +16,6 @@ class ActionModule(spark_configuration.ActionModule):
     def put_files(self, files: Sequence[Mapping[str, Any]]) -> None:
         """Save the entries by path."""
         Path(self._task.args["dest"]).write_text(json.dumps({entry["path"]: entry for entry in files}))
+
+    def _ensure_users(self, files: Sequence[Mapping[str, Any]]) -> None:
+        """Do nothing, because a test must not create accounts on the controller."""
