@@ -172,6 +172,10 @@ fuzz: tools ## Fuzz the parsers of Spark's RPC protocol: make fuzz FUZZ=20000 SE
 release: .venv/spark-ha-stamp ## Build the collection and the sparkd wheel from the last commit into dist/: make release REPOSITORY=URL
 	@$(stage) "Release-" $(bin)/python scripts/release --repository "$$REPOSITORY"
 
+.PHONY: screenshots
+screenshots: tools ## Regenerate docs/images from a running cluster and the last leader_kill report: make screenshots URL=http://LEADER:8080
+	@$(stage) "Screenshots-" python scripts/screenshots "$$URL"
+
 # --- cleaning --------------------------------------------------------------------------------------------------------
 
 .PHONY: clean
