@@ -1,0 +1,60 @@
+"""Run the tutorial's sparkd commands on a local cluster. tests/unit/test_docs.py checks that its make targets and playbooks exist."""
+
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+from cluster_helpers import leading
+from polling import until
+from pyspark_apps import spark_home
+from spark_programs import MARGIN_S
+
+from sparkd.up import LocalCluster, Shape
+
+ROOT = Path(__file__).resolve().parents[3]
+#: Each block of commands, with the output that the tutorial shows for its last command.
+BLOCKS = re.findall(r"(?s)```sh\n(.*?)```\s*(?:```text\n(.*?)```)?", (ROOT / "docs/tutorial.md").read_text())
+#: These commands need the lab, which the local cluster replaces.
+LAB_ONLY = ("make ", "ansible-playbook ", ". ", "export SPARKD_MASTERS=")
+
+
+def stable_parts(output):
+    """Return the column headings, states, field names and word counts. Ids, hosts and times differ between runs."""
+    return set(re.findall(r"(?m)\b[A-Z]{2,}\b|^[a-z_]+(?=  )|^\d+ [a-z]+$", output))
+
+
+def test_the_commands_print_what_the_tutorial_shows(tmp_path):
+    environ = {**os.environ, "SPARK_HOME": str(spark_home(tmp_path / "spark"))}
+    with LocalCluster(tmp_path / "up", Shape(zookeeper=1, tokens=True), environ=environ) as cluster:
+        shell = os.environ | {"SPARKD_MASTERS": ",".join(f"{host}:{port}" for host, port in cluster.rest)}
+        shell |= {"SPARKD_TOKEN_FILE": str(cluster.token_key_file), "XDG_CACHE_HOME": str(tmp_path / "cache")}
+        shell |= {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
+
+        def run(command):
+            done = subprocess.run(command, shell=True, env=shell, cwd=ROOT, capture_output=True, text=True)  # noqa: S602
+            assert done.returncode == 0, f"{command}: {done.stderr}"
+            return done.stdout
+
+        def expect(command, shown):
+            # A command with output in the tutorial only reads, so it can be repeated until the cluster has reached that state.
+            assert stable_parts(shown), shown
+            until(lambda: stable_parts(shown) <= stable_parts(run(command)), MARGIN_S, lambda: f"{command} printed:\n{run(command)}")
+
+        ran = set()
+        for block, shown in BLOCKS:
+            commands = block.splitlines()
+            for command in commands:
+                if command.startswith(LAB_ONLY):
+                    continue
+                if command.startswith("ansible ") and "systemctl kill" in command:
+                    cluster.kill(leading(cluster).name)
+                elif assignment := re.fullmatch(r"(\w+)=\$\((.*)\)", command):
+                    shell[assignment[1]] = run(assignment[2]).strip()
+                elif shown and command == commands[-1]:
+                    expect(command, shown)
+                else:
+                    run(command)
+                ran |= set(re.findall(r"sparkd (\w+)", command))
+        assert ran >= {"submit", "logs", "status", "state", "list", "kill"}
