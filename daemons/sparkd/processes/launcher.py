@@ -176,17 +176,28 @@ def execute(request: dict[str, Any], account: pwd.struct_passwd, fds: list[int],
         raise ValueError(f"cannot run {request['argv'][0]}: {error.strerror}") from None
 
 
+def parent_and_start(pid: int) -> tuple[int, int]:
+    """Return a process's parent and its start time, or (0, 0) if the process is gone."""
+    with contextlib.suppress(OSError, IndexError):
+        fields = read(f"/proc/{pid}/stat").rpartition(")")[2].split()
+        return int(fields[1]), int(fields[19])
+    return 0, 0
+
+
 def signal_all(number: int) -> None:
     """Signal all descendants. The launcher is a subreaper, so they include detached processes."""
-    children: dict[int, list[int]] = {}
-    for name in filter(str.isdigit, os.listdir("/proc")):
-        with contextlib.suppress(OSError, IndexError):
-            children.setdefault(int(read(f"/proc/{name}/stat").rpartition(")")[2].split()[1]), []).append(int(name))
+    children: dict[int, list[tuple[int, int]]] = {}
+    for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+        parent, start = parent_and_start(pid)
+        children.setdefault(parent, []).append((pid, start))
     pending = children.pop(os.getpid(), [])
-    for pid in pending:
-        pending += children.pop(pid, [])
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(pid, number)
+    for pid, start in pending:
+        # A job can prolong the scan until another user's process reuses a pid, and the launcher may signal any process.
+        current = parent_and_start(pid)[1]
+        pending += children.pop(pid, []) if current in (start, 0) else []
+        if current == start:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, number)
 
 
 def respond(link: socket.socket, **fields: object) -> None:
@@ -255,8 +266,9 @@ def launch(link: socket.socket, worker: str, group: str) -> tuple[int, Limits | 
         os.close(fd)
     # A successful exec closes the pipe. The client may give up first, for example if the directory is on a hanging file system.
     while not (ready := select.select([errors, link.fileno()], [], [], 0.1)[0]):
-        if os.waitid(os.P_PID, pid, os.WSTOPPED | os.WNOHANG):  # Another job of the account suspended the child to delay the client.
-            break
+        with contextlib.suppress(ChildProcessError):  # waitid fails if the child has just exited.
+            if os.waitid(os.P_PID, pid, os.WSTOPPED | os.WNOHANG):  # Another job of the account suspended the child to delay the client.
+                break
     if errors in ready and (why := os.read(errors, 1000)):
         raise ValueError(why.decode(errors="replace"))
     return pid, limits

@@ -54,6 +54,7 @@ UNWRITABLE = "unwritable"
 PR_SET_PDEATHSIG = 1
 PR_SET_CHILD_SUBREAPER = 36
 CHUNK = 64 * 1024  # Read size in bytes, equal to the capacity of a pipe.
+LAST_READS = 256  # Maximum reads of a pipe after the command has exited. A process outside the command may keep writing to the pipe.
 LEFTOVER_S = 2.0  # Maximum time from SIGTERM to SIGKILL for descendants that outlive the command.
 UNKILLABLE_S = 5.0  # Processes that survive SIGKILL this long are stuck in the kernel. They are listed in the exit message.
 LAUNCHER_TIMEOUT_S = 25.0  # Timeout for the launcher's first response. The worker waits 30 s for the shim's (prefork.py).
@@ -402,8 +403,9 @@ class Shim:
                     poll.unregister(fd)
         self.reap()
         for reader in list(self.logs):
-            while self.copy(reader):
-                pass
+            for _ in range(LAST_READS):
+                if not self.copy(reader):
+                    break
 
     def copy(self, reader: int) -> bool:
         """Copy available output to the log. Return False at EOF or if no output is available."""

@@ -107,6 +107,45 @@ def test_a_command_that_is_suspended_before_its_exec_does_not_delay_the_client(t
     assert (process.wait(30), link.state["code"]) == (0, -signal.SIGKILL)
 
 
+def test_a_command_that_exits_just_after_a_poll_is_not_a_host_error(tmp_path):
+    patch = """
+def late(*_):
+    launcher.select.select = real
+    os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOWAIT)
+    return [], [], []
+real, launcher.select.select, launcher.execute = launcher.select.select, late, lambda *_: os._exit(3)
+"""
+    process, link = served(tmp_path, patch)
+    with link.socket:
+        while link.receive():
+            pass
+    assert (process.wait(30), link.state["code"]) == (0, 3)
+
+
+def test_a_reused_pid_and_its_children_are_not_signalled(monkeypatch):
+    own, signalled = os.getpid(), []
+    kept, reused, gone, stranger, orphan = range(own + 1, own + 6)
+    scanned = {kept: (own, 1), reused: (own, 1), gone: (own, 1), stranger: (reused, 2), orphan: (gone, 1)}
+    later = scanned | {reused: (1, 2), gone: (0, 0)}
+    names = list(map(str, scanned))
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "listdir", lambda _: names)
+        patch.setattr(os, "kill", lambda pid, _: signalled.append(pid))
+        patch.setattr(real, "parent_and_start", lambda pid: scanned.pop(pid, later[pid]))
+        real.signal_all(0)
+    assert signalled == [kept, orphan]
+
+
+def test_a_writer_outside_the_command_does_not_keep_the_shim_running(monkeypatch):
+    supervisor, reads = shim.Shim({"unit": {"socket": ""}}, ""), iter([True] * 10_000)
+    supervisor.link.open, supervisor.logs = False, {0: None}
+    monkeypatch.setattr(supervisor, "reap", lambda: None)
+    monkeypatch.setattr(supervisor, "copy", lambda _: next(reads, False))
+    with supervisor.link.socket:
+        supervisor.loop(0)
+    assert next(reads, False)
+
+
 async def test_a_short_command_gets_private_files_and_leaves_no_process(launcher, tmp_path):
     unit = Unit(launcher.socket, "alice", files={"secret": "s3"})
     script = f"{DETACH}; cd {PRIVATE_DIRECTORY}; stat -c %a secret; cat secret; echo $USER > /dev/stderr; ls /proc/self/fd; exit 3"
