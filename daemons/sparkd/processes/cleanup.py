@@ -39,6 +39,7 @@ MINIMUM = Space(2 * FREE_BYTES, 100)
 RESERVE_FRACTION, RESERVE = 0.05, Space(1 << 30, 50_000)
 
 
+@job_dirs.one_pass()
 def clean(layout: Layout, keep: Collection[ProcessRef], ttl_s: float, now_s: float, launcher: str = "") -> int:
     """Remove the directories of processes that terminated more than `ttl_s` before `now_s` (Unix time), and return their number.
 
@@ -52,6 +53,7 @@ def clean(layout: Layout, keep: Collection[ProcessRef], ttl_s: float, now_s: flo
     )
 
 
+@job_dirs.one_pass()
 def free_space(layout: Layout, active: Collection[ProcessRef], launcher: str = "") -> int:
     """If space is low, remove the oldest directories of finished drivers and applications, and return their number.
 

@@ -15,10 +15,12 @@ import contextlib
 import logging
 import os
 import pwd
-import shutil
 import stat
 import struct
-from collections.abc import Mapping, Sequence
+import subprocess
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextvars import ContextVar
 from pathlib import Path
 
 from . import launcher_client
@@ -35,6 +37,7 @@ _VERSION, _ENTRY, _NO_ID = struct.pack("<I", 2), struct.Struct("<HHI"), 0xFFFFFF
 _OWNER, _USER, _OWNING_GROUP, _GROUP, _MASK, _OTHER = (1 << bit for bit in range(6))
 #: A job can suspend any process of its account, so a removal needs a timeout.
 REMOVAL_S = 300.0
+_spent_s: ContextVar[dict[str | int, float]] = ContextVar("spent_s")
 
 
 def share(directory: Path, uid: int, access: int, group: int | None = None, inherit: bool = True) -> None:
@@ -83,6 +86,28 @@ def uid_of(directory: Path, access: int) -> int | None:
     return next((uid for tag, given, uid in entries if (tag, given) == (_USER, access)), None)
 
 
+@contextlib.contextmanager
+def one_pass() -> Iterator[None]:
+    """Limit all removals of each account to REMOVAL_S seconds in total, so that no account can keep a clean-up from reaching the others."""
+    token = _spent_s.set({})
+    try:
+        yield
+    finally:
+        _spent_s.reset(token)
+
+
+@contextlib.contextmanager
+def _time_of(account: str | int) -> Iterator[float]:
+    """Yield the timeout for a removal of an account's files, and count its duration. Raises TimeoutError if no time is left."""
+    spent_s, started_s = _spent_s.get({}), time.monotonic()
+    if spent_s.setdefault(account, 0.0) >= REMOVAL_S:
+        raise TimeoutError
+    try:
+        yield REMOVAL_S - spent_s[account]
+    finally:
+        spent_s[account] += time.monotonic() - started_s
+
+
 async def delete(launcher: str, account: str, paths: Sequence[str], conditions: Sequence[str]) -> bool:
     """Delete, as `account`, everything below the absolute `paths` that meets find(1)'s `conditions`.
 
@@ -92,10 +117,10 @@ async def delete(launcher: str, account: str, paths: Sequence[str], conditions: 
     repair = 'find "$0" -mindepth 1 -type d ! -perm -750 -exec chmod u+rwx,g+rx {} ";"; exec find "$0" "$@" -delete'
     accepted = True
     for path in paths:
+        argv, environment = ("/bin/sh", "-c", repair, path, *conditions), {"PATH": "/usr/bin:/bin"}
         try:
-            async with asyncio.timeout(REMOVAL_S):
-                argv, environment = ("/bin/sh", "-c", repair, path, *conditions), {"PATH": "/usr/bin:/bin"}
-                code, output = await launcher_client.run(Unit(launcher, account), argv, environment, Path("/"))
+            with _time_of(account) as left_s:
+                code, output = await asyncio.wait_for(launcher_client.run(Unit(launcher, account), argv, environment, Path("/")), left_s)
             why = output[-300:].decode(errors="replace") if code else ""
         except OSError as error:  # This includes TimeoutError.
             why, accepted = str(error) or "timed out", not isinstance(error, LauncherError) or error.host
@@ -116,13 +141,15 @@ def as_owner(launcher: str, directory: Path, entry: str, *conditions: str) -> bo
 def remove(launcher: str, directory: Path) -> bool:
     """Remove a job's directory, whose contents the job's account deletes. Raises OSError. This blocks, so call it in a thread.
 
-    Return whether the directory belonged to an account. The worker must not traverse the files of an account that can still run jobs,
-    because shutil.rmtree blocks forever if a directory becomes a FIFO.
+    Return whether the directory belonged to an account. The worker must not use shutil.rmtree on an account's files, because that
+    function blocks forever if a directory becomes a FIFO.
     """
-    if not launcher or uid_of(directory, WRITE) is None:
+    if not launcher or (uid := uid_of(directory, WRITE)) is None:
         return False
-    if as_owner(launcher, directory, "", "-mindepth", "1"):
-        directory.rmdir()
-    else:  # The user was removed. The worker can still delete the files that inherited the default ACL.
-        shutil.rmtree(directory)
+    if not as_owner(launcher, directory, "", "-mindepth", "1"):
+        # The user was removed, or a job made the command fail. The worker can still delete the files that inherited the default ACL.
+        argv = ("/usr/bin/find", directory.absolute(), "-mindepth", "1", "-delete")
+        with contextlib.suppress(subprocess.TimeoutExpired, TimeoutError), _time_of(uid) as left_s:
+            subprocess.run(argv, stderr=subprocess.DEVNULL, timeout=left_s, check=False)
+    directory.rmdir()
     return True

@@ -119,6 +119,7 @@ def remove(layout: Layout, app_id: str, launcher: str = "") -> None:
     _remove(layout, layout.runs / directory_name(app_id), launcher)
 
 
+@job_dirs.one_pass()
 def sweep(layout: Layout, running: Collection[str], launcher: str = "") -> None:
     """Remove the scratch directories of finished or unknown applications, except for the application ids in `running`."""
     kept = {directory_name(app_id) for app_id in running}
@@ -151,7 +152,7 @@ def _remove(layout: Layout, control: Path, launcher: str) -> None:
         try:
             if path.is_dir():  # Rename first, so that an executor that starts during the slow removal gets new directories.
                 path.rename(gone)
-            if not gone.is_dir():
+            if not gone.is_dir() or (launcher and gone.lstat().st_uid != os.geteuid()):  # In /tmp, a job can create this name.
                 continue
             if not job_dirs.remove(launcher, gone):
                 shutil.rmtree(gone)

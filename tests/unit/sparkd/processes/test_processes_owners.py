@@ -15,6 +15,7 @@ import zipfile
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import spark_homes
@@ -249,10 +250,41 @@ def test_the_worker_traverses_only_the_files_of_a_removed_user(
     async def run(*_: object) -> None:
         raise error
 
+    remove, traversed = shutil.rmtree, []
     monkeypatch.setattr(launcher_client, "run", run)
+    with monkeypatch.context() as patch:  # A job can also cause the error, and can then block shutil.rmtree with a FIFO.
+        patch.setattr(shutil, "rmtree", lambda path: (traversed.extend(path.rglob("f")), remove(path)))
+        scratch.remove(host.layout, "app-1", host.launcher.socket)
+        assert cleanup.clean(host.layout, (), 0, time.time() + 1, host.launcher.socket) == removed
+    assert len(list(host.root.rglob("f"))) == (0 if removed else 2) and not traversed
+
+
+def test_the_worker_does_not_traverse_a_directory_that_a_job_has_named_like_removed_scratch(host: Host) -> None:
+    local = Path(host.order(application()).environment["SPARK_EXECUTOR_DIRS"])
+    local.rmdir()
+    (forged := local.with_name(local.name + scratch.GONE)).mkdir()
+    os.chown(forged, BOB, BOB)
     scratch.remove(host.layout, "app-1", host.launcher.socket)
-    assert cleanup.clean(host.layout, (), 0, time.time() + 1, host.launcher.socket) == removed
-    assert len(list(host.root.rglob("f"))) == (0 if removed else 2)
+    assert forged.exists() and not scratch.directories(host.layout, "app-1")
+
+
+def test_an_account_uses_up_only_its_own_time_in_each_pass(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+    for number, uid in enumerate((ALICE, ALICE, BOB)):
+        host.layout.attempt(ProcessRef("executor", "app-1", number)).mkdir(parents=True)
+        host.layout.process("app-1", number).mkdir(parents=True)
+        job_dirs.share(host.layout.process("app-1", number) / job_dirs.WORK, uid, job_dirs.WRITE)
+        (host.layout.process("app-1", number) / job_dirs.WORK / "f").touch()
+    accounts = []
+
+    async def run(unit: Unit, *_: object) -> None:
+        accounts.append(unit.account)
+        raise TimeoutError
+
+    monkeypatch.setattr(launcher_client, "run", run)
+    monkeypatch.setattr(job_dirs, "time", SimpleNamespace(monotonic=lambda: len(accounts) * job_dirs.REMOVAL_S))
+    for passes in (1, 2):
+        cleanup.clean(host.layout, (), 0, time.time() + 1, host.launcher.socket)
+        assert sorted(accounts) == [str(ALICE)] * passes + [str(BOB)] * passes
 
 
 def test_a_private_directory_becomes_measurable_when_space_is_low(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
