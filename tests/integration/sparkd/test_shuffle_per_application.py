@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import fcntl
 import os
+import re
+import signal
 import socket
 import struct
 import subprocess
@@ -21,6 +24,7 @@ from sparkd.rpc.spark.auth_settings import cipher_properties
 from sparkd.settings import SparkAuth
 
 SOURCE = Path(__file__).resolve().parents[3] / "roles/spark_shuffle/files/PerAppShuffle.java"
+UNIT = SOURCE.parents[3] / "templates/systemd/spark-shuffle.service.j2"
 OPEN_BLOCKS, REGISTER_EXECUTOR = 0, 2  # BlockTransferMessage.Type
 CHUNK_REQUEST, CHUNK = 0, 1  # Message.Type
 FILES = {"shuffle_0_0_0.index": struct.pack(">3q", 0, 2, 5), "shuffle_0_0_0.data": b"abcde", "rdd_1_2": b"cached"}
@@ -41,6 +45,7 @@ def service(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     properties = cipher_properties(SparkAuth("", "ctr")) | {"spark.shuffle.service.port": port, "spark.local.dir": root}
     options = " ".join((JAVA, *(f"-D{key}={value}" for key, value in properties.items())))
     environment = {**os.environ, "SPARK_HOME": str(home), "SPARK_CONF_DIR": str(root), "JAVA_TOOL_OPTIONS": options}
+    environment |= dict(re.findall(r"(?m)^Environment=(JDK_JAVA_OPTIONS)=(.*)", UNIT.read_text()))
     command = [home / "bin/spark-class", "org.codehaus.janino.SimpleCompiler", SOURCE, "PerAppShuffle", root / "secrets"]
 
     def listens() -> bool:
@@ -121,3 +126,15 @@ async def test_the_service_opens_only_regular_files(service: tuple[int, Path], n
     (directory / name).symlink_to(root / "alice/blocks" / name) if kind == "link" else os.mkfifo(directory / name)
     with pytest.raises(RejectedError):
         await fetch(port, directory, block)
+
+
+async def test_the_service_does_not_wait_for_a_file(service: tuple[int, Path]) -> None:
+    """A lease blocks open(2) as a FIFO does, and no earlier check of the file's type detects it."""
+    port, root = service
+    directory = blocks(root / "bob/leased")
+    with (directory / "00/rdd_1_2").open("r+b") as file:
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # The default signal, SIGIO, would terminate the test.
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        with pytest.raises(RejectedError):
+            await fetch(port, directory, "rdd_1_2")
+    assert await fetch(port, directory, "rdd_1_2") == b"cached"
