@@ -45,7 +45,7 @@ spark_clients:
   hosts:
     spark-e: {}
 
-# These hosts run a Spark Connect server (Spark 4 or later). See docs/sharing.md.
+# These hosts run a Spark Connect server (Spark 4 or later). See docs/spark-connect.md.
 # spark_connect:
 #   hosts:
 #     spark-e: {}

@@ -105,7 +105,7 @@ WORKER = Service(
     role="spark_worker",
     units={"spark-worker.service": _always},
     ports=(
-        Port("spark_worker_port", "the worker", "masters and executors"),
+        Port("spark_worker_port", "the worker", "Apache masters and the executors of Apache workers; none with sparkd"),
         Port("spark_worker_webui_port", "the worker's web UI", "masters, browsers and Prometheus"),
     ),
     health=_check("worker", "spark_worker_webui_port"),

@@ -6,9 +6,13 @@ import re
 from pathlib import Path
 
 import pytest
+from aiohttp import web
+from http_fakes import FakeMaster
 from project import ROOT, specified
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DEFAULTS
+from sparkd.http import api, rest
+from sparkd.http.security import access, submitters
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")), *sorted((ROOT / "examples").rglob("*.md"))]
 NAMES = [str(page.relative_to(ROOT)) for page in PAGES]
@@ -105,3 +109,28 @@ def test_mentioned_log_events_are_logged_by_a_daemon() -> None:
     code = "".join(path.read_text() for path in (ROOT / "daemons").rglob("*.py"))
     assert "not_founded" in named
     assert {name for name in named if f"event={name} " not in code} == set()
+
+
+def test_the_table_of_contents_links_to_every_page() -> None:
+    docs = ROOT / "docs"
+    linked = set(re.findall(r"\]\(([^)#]+)", prose(docs / "README.md")))
+    assert {str(page.relative_to(docs)) for page in docs.rglob("*.md")} - linked == {"README.md"}
+
+
+def test_the_variable_reference_starts_with_ten_variables() -> None:
+    first = (ROOT / "docs/reference/variables.md").read_text().split("\n## ")[1]
+    assert len(re.findall(r"(?m)^\| `\w+` ", first)) == 10
+
+
+def test_the_rest_reference_lists_every_route_and_whether_submitters_may_use_it() -> None:
+    app, master = web.Application(), FakeMaster()
+    api.add_master_api(app, master)
+    rest.add_submissions(app, master)
+    routes = {(route.method, route.resource.canonical) for route in app.router.routes() if route.method not in ("HEAD", "*")}
+    # A catch-all route serves the other actions of Spark's protocol.
+    paths = {path.removesuffix("/{id}") for _, path in routes}
+    routes |= {(method, path) for action, (method, _) in rest._VERBS.items() if (path := f"/v1/submissions/{action}") not in paths}
+    rows = re.findall(r"(?m)^\| `([A-Z]+) (/\S+)` \| (yes|no) ", (ROOT / "docs/reference/rest-api.md").read_text())
+    assert sorted(rows) == sorted(
+        (*route, "yes" if route in submitters.REST or route[1] in access.REST_HEALTH else "no") for route in routes
+    )

@@ -1,4 +1,4 @@
-"""Tests of scripts/drill-table, and that docs/drills.md matches the catalogue."""
+"""Tests of scripts/drill-table, and that the pages about drills match the catalogue."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresho
 
 script = project.script("drill-table")
 PAGE = (ROOT / "docs/drills.md").read_text()
+LIST = (ROOT / "docs/reference/drill-list.md").read_text()
 
 
 def section(title: str) -> str:
@@ -28,13 +29,13 @@ def some(**more: object) -> Drill:
 
 
 def test_generated_tables_are_current() -> None:
-    assert script.written(PAGE, DRILLS) == PAGE, "run scripts/drill-table"
+    assert script.written(LIST, DRILLS) == LIST, "run scripts/drill-table"
     assert script.checks_page(DRILLS) == (ROOT / "docs/reference/drill-checks.md").read_text(), "run scripts/drill-table"
 
 
 def test_missing_table_marker_raises_an_error() -> None:
     with pytest.raises(ValueError, match="no markers for drills"):
-        script.written(PAGE.replace("<!-- drills: written", "<!-- other: written"), DRILLS)
+        script.written(LIST.replace("<!-- drills: written", "<!-- other: written"), DRILLS)
 
 
 def test_checks_table_lists_every_threshold() -> None:

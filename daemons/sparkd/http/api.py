@@ -196,7 +196,7 @@ async def _unknown(request: web.Request) -> web.Response:
     if not request.path.startswith(f"{PREFIX}/"):
         return error(f"Unknown version of sparkd's API: {request.path[:200]}. This master supports {PREFIX}/.", 404)
     return error(
-        "Unknown endpoint or method. Try GET /sparkd/v1/state, or see the API reference in docs/.",
+        "Unknown endpoint or method. Try GET /sparkd/v1/state, or see docs/reference/rest-api.md.",
         404 if request.method in ("GET", "HEAD") else 405,
     )
 
