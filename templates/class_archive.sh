@@ -1,7 +1,7 @@
 # Ansible managed. Adds the class data archive to the JVM that Spark's bin/spark-class starts. It does nothing in any other script.
 # spark-class has no extension point for the final command line, so this function replaces the exec in its last line.
 # In POSIX mode, bash rejects a function with that name.
-if [[ ${0##*/} == spark-class && ! -o posix ]]; then
+if [[ $0 -ef ${SPARK_HOME:-}/bin/spark-class && ! -o posix ]]; then
   exec() {
     local _spark_ha_here=${BASH_SOURCE[0]%/*} _spark_ha_command=()
     mapfile -d '' _spark_ha_command 2>/dev/null < <(

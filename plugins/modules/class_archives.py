@@ -6,7 +6,6 @@ from __future__ import annotations
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import archive_build
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import class_archive
 
 DOCUMENTATION = r"""
 module: class_archives
@@ -75,7 +74,7 @@ def main() -> None:
     for home in module.params["homes"]:
         new_jars = any(path.startswith(f"{home}/") and path.endswith(".jar") for path in module.params["changed_paths"])
         try:
-            if (module.check_mode and new_jars) or not class_archive.is_current(java, home, conf_dir):
+            if (module.check_mode and new_jars) or not archive_build.is_usable(java, home, conf_dir):
                 if not module.check_mode:
                     archive_build.build(java, home, conf_dir, module.params["python"])
                 built.append(home)

@@ -212,7 +212,10 @@ def test_the_class_archive_is_added_to_spark_class_without_exporting_a_function(
     assert environment(rendered, "archive")["BASH_ENV"] == str(hook)
     assert environment(rendered, "archive", BASH_ENV="/dev/null")["BASH_ENV"] == "/dev/null"
     script = f"set -a; . {shlex.quote(str(spark_env))}; type -t exec; env"
-    output = subprocess.check_output(["bash", "-c", script, "bin/spark-class"], env={"PATH": os.environ["PATH"]}, text=True)
+    (rendered / "bin").mkdir()
+    (rendered / "bin/spark-class").touch()
+    environ = {"PATH": os.environ["PATH"], "SPARK_HOME": str(rendered)}
+    output = subprocess.check_output(["bash", "-c", script, rendered / "bin/spark-class"], env=environ, text=True)
     assert output.startswith("function\n") and "BASH_FUNC" not in output
 
 

@@ -28,6 +28,7 @@ from sparkd.rpc.spark.messages import Command
 
 HOOK = Path(__file__).resolve().parents[2] / "templates/class_archive.sh"
 SUBMIT = "org.apache.spark.deploy.SparkSubmit"
+FLAGS = ["-XX:+VerifySharedSpaces", "-Xlog:cds*=off"]
 #: The archive is a copy of the class list. Without -Xshare:dump, the script prints its arguments.
 JAVA = '#!/bin/sh\ncase $* in *-Xshare:dump*) cp classes new.jsa ;; *) printf "%s\\0" "$@" ;; esac\n'
 TRAINING = '#!/bin/sh\nprintf "uid/$(id -u) id: 1\\nEvil id: 2 super: 1 source: /tmp/evil.jar\\n" >../loaded\n'
@@ -80,7 +81,7 @@ def test_the_archive_is_added_before_the_users_options(host: Installation) -> No
     assert host.is_unchanged(host.argv())
     archive = host.build()
     class_path = f"{host.archived}:/hadoop"
-    expected = [f"-XX:SharedArchiveFile={archive}", "-Xlog:cds*=off", "-cp", class_path, "-Xmx512M", "-Xlog:gc", "Main"]
+    expected = [f"-XX:SharedArchiveFile={archive}", *FLAGS, "-cp", class_path, "-Xmx512M", "-Xlog:gc", "Main"]
     assert host.argv("-Xlog:gc", HADOOP_CONF_DIR="/hadoop")[1:] == expected
 
 
@@ -102,10 +103,20 @@ def test_a_users_class_path_or_a_large_heap_turns_the_archive_off(host: Installa
 def test_another_configuration_directory_or_a_class_in_it_turns_the_archive_off(host: Installation) -> None:
     host.build()
     (host.root / "link").symlink_to(host.conf)
-    assert host.argv(SPARK_CONF_DIR=f"{host.root}/link")[2] == "-Xlog:cds*=off"
+    assert host.argv(SPARK_CONF_DIR=f"{host.root}/link")[2:4] == FLAGS
     assert host.argv(SPARK_CONF_DIR=str(host.root))[1:3] == ["-cp", f"{host.root}/:{host.jars}"]
     write(Path(host.conf, "org/apache/spark/SparkEnv.class"))
     assert host.is_unchanged(host.argv())
+
+
+@pytest.mark.parametrize("name", ["JAVA_HOME", "SPARK_CONF_DIR", "PATH", "class path", "UNRELATED"])
+def test_the_worker_accesses_no_path_that_a_separate_user_chose(host: Installation, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    selections = []
+    monkeypatch.setattr(class_archive, "with_archive", lambda _, options, *__: selections.append(options) or options)
+    command = Command("Main", (), class_path_entries=("/chosen",) if name == "class path" else ())
+    trusted = {"SPARK_CONF_DIR": host.conf}
+    java.command_line(command, 512, host.home, trusted | {name: "/chosen"}, "/private", trusted)
+    assert bool(selections) == (name == "UNRELATED")
 
 
 def test_the_first_jar_lists_the_configuration_and_spark_4s_logging_jar(host: Installation) -> None:
@@ -115,7 +126,7 @@ def test_the_first_jar_lists_the_configuration_and_spark_4s_logging_jar(host: In
     with zipfile.ZipFile(Path(host.home, class_archive.FIRST_JAR)) as jar:
         manifest = jar.read("META-INF/MANIFEST.MF").decode().replace("\n ", "")
     assert manifest.endswith(f"\nClass-Path: file://{host.conf}/ file://{host.home}/jars/slf4j-api-2.jar\n")
-    assert host.argv()[3:5] == ["-cp", host.archived]
+    assert host.argv()[4:6] == ["-cp", host.archived]
 
 
 def test_an_archive_that_java_rejects_is_not_installed(host: Installation) -> None:
@@ -174,14 +185,14 @@ def test_the_module_builds_once_and_only_warns_about_problems(
     assert len(list(Path(host.home, class_archive.DIRECTORY).iterdir())) == 3 and class_archive.is_stale(host.home)
 
 
-def through_hook(host: Installation, *arguments: str, script: str = "spark-class", python: str = sys.executable) -> list[str]:
+def through_hook(host: Installation, *arguments: str, script: str = "spark/bin/spark-class", python: str = sys.executable) -> list[str]:
     """Return the arguments that Java gets from a script that ends like Spark's spark-class."""
     with tempfile.TemporaryDirectory(dir=host.root) as name:
         Path(name, "python3").symlink_to(python)
         shutil.copy(class_archive.__file__, name)
-        write(Path(name, script), '#!/usr/bin/env bash\nset -u\nexec "$@"\n')
+        write(host.root / script, '#!/usr/bin/env bash\nset -u\nexec "$@"\n')
         environment = {"PATH": os.environ["PATH"], "SPARK_HOME": host.home, "BASH_ENV": shutil.copy(HOOK, name)}
-        done = subprocess.run([f"{name}/{script}", host.java, *arguments], env=environment, capture_output=True, check=True)
+        done = subprocess.run([host.root / script, host.java, *arguments], env=environment, capture_output=True, check=True)
     assert done.stderr == b""
     return [os.fsdecode(word) for word in done.stdout.split(b"\0")[:-1]]
 
@@ -189,9 +200,9 @@ def through_hook(host: Installation, *arguments: str, script: str = "spark-class
 def test_the_hook_changes_only_the_options_of_spark_submits_jvm(host: Installation) -> None:
     archive, options = host.build(), ["-cp", f"{host.conf}/:{host.jars}"]
     rest = [SUBMIT, "", "a b\n'$x*", "\udcff", "-Xshare:off", "-cp", ""]
-    expected = [f"-XX:SharedArchiveFile={archive}", "-Xlog:cds*=off", "-cp", host.archived, *rest]
+    expected = [f"-XX:SharedArchiveFile={archive}", *FLAGS, "-cp", host.archived, *rest]
     assert through_hook(host, *options, *rest) == expected
-    assert through_hook(host, *options, *rest, script="other") == [*options, *rest]
+    assert through_hook(host, *options, *rest, script="other/spark-class") == [*options, *rest]
     assert through_hook(host, *options, *rest, python="/missing") == [*options, *rest]
     assert through_hook(host, *options, "org.apache.spark.deploy.master.Master")[:2] == options
 

@@ -12,6 +12,7 @@ import json
 import os
 import pwd
 import re
+import shlex
 import signal
 import subprocess
 import tempfile
@@ -83,19 +84,35 @@ def build(java: str, home: str, conf: str, python: str, user: str = "nobody") ->
             scratch.chmod(0o755)
             classes = class_list(_train(java, home, python, pwd.getpwnam(user), scratch))
             _publish(scratch / "classes", classes.encode())
-            command = [java, "-Xmx1g", "-XX:SharedArchiveFile=new.jsa", "-cp", class_archive.class_path(home)]
-            _run("java -Xshare:dump", [*command, "-Xshare:dump", "-XX:SharedClassListFile=classes"], scratch, {})
-            # Jobs would not report that Java rejects the archive.
-            _run("java -Xshare:on", [*command, "-Xshare:on", "-version"], scratch, {})
+            _run("java -Xshare:dump", [*_java(java, home, "new.jsa"), "-Xshare:dump", "-XX:SharedClassListFile=classes"], scratch, {})
+            _verify(java, home, scratch / "new.jsa")
             with (scratch / "new.jsa").open("rb") as file:
                 os.fchmod(file.fileno(), 0o444)
-                os.fsync(file.fileno())  # Java does not verify the content, and could crash on a file that a power failure has damaged.
+                os.fsync(file.fileno())
             _publish(record, json.dumps({"java": java, "conf": conf}).encode())
             (scratch / "new.jsa").replace(archive)
         for path in set(directory.iterdir()) - {archive, jar, record}:
             untrusted_files.remove(path)
     except (OSError, KeyError) as error:
         raise BuildError(str(error)) from error
+
+
+def is_usable(java: str, home: str, conf: str) -> bool:
+    """Return whether a matching archive exists, and Java accepts it."""
+    try:
+        _verify(java, home, class_archive.path_for(java, home, conf).resolve(strict=True))
+    except (OSError, BuildError):
+        return False
+    return True
+
+
+def _java(java: str, home: str, archive: str | Path) -> list[str]:
+    return [java, "-Xmx1g", f"-XX:SharedArchiveFile={archive}", "-cp", class_archive.class_path(home)]
+
+
+def _verify(java: str, home: str, archive: Path) -> None:
+    """Raise BuildError if Java rejects the archive, because jobs would not report that. Raises OSError."""
+    _run("java -Xshare:on", [*_java(java, home, archive), "-Xshare:on", class_archive.VERIFY, "-version"], archive.parent, {})
 
 
 def _publish(path: Path, content: bytes) -> None:
@@ -108,14 +125,17 @@ def _train(java: str, home: str, python: str, account: pwd.struct_passwd, scratc
     work.mkdir(0o700)
     loaded.touch(0o600)
     (work / "training.py").write_text(TRAINING)
-    for path in (work / "training.py", work, loaded) if credentials else ():
+    # PySpark imports optional packages such as NumPy. -S hides the installed packages, which may be broken or incompatible.
+    (work / "python").write_text(f'#!/bin/sh\nexec {shlex.quote(python)} -S "$@"\n')
+    (work / "python").chmod(0o700)
+    for path in (*work.iterdir(), work, loaded) if credentials else ():
         os.chown(path, account.pw_uid, account.pw_gid)
     environment = dict.fromkeys(("HOME", "TMPDIR", "SPARK_CONF_DIR"), str(work)) | {
         "JAVA_HOME": str(Path(java).parent.parent),
         "SPARK_HOME": home,
         "SPARK_LOCAL_IP": "127.0.0.1",
         "SPARK_SUBMIT_OPTS": "-XX:DumpLoadedClassList=../loaded -Djava.io.tmpdir=. -XX:TieredStopAtLevel=1",
-        "PYSPARK_PYTHON": python,
+        "PYSPARK_PYTHON": str(work / "python"),
     }
     command = [f"{home}/bin/spark-submit", "--master", "local[2]", *(word for item in _PROPERTIES for word in ("--conf", item))]
     _run("the training job", [*command, "training.py"], work, environment, **credentials)

@@ -13,6 +13,8 @@ import pytest
 from archived_homes import add_archive, cluster_of, linked_home
 from spark_programs import MARGIN_S, home_of
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import archive_build
+from sparkd import class_archive
 from sparkd.client import new_request_id
 
 PROGRAM = """\
@@ -94,3 +96,22 @@ def test_a_drivers_class_path_keeps_its_precedence(installed: dict[str, str], us
 
 def test_java_rejects_an_archive_silently(installed: dict[str, str], tmp_path: Path) -> None:
     assert "/spark-core_" in submit_source(installed, tmp_path, "-XX:ObjectAlignmentInBytes=16")
+
+
+@pytest.mark.parametrize("truncated", [False, True])
+def test_a_damaged_archive_is_ignored_and_needs_a_build(installed: dict[str, str], tmp_path: Path, truncated: bool) -> None:
+    built_with = (f"{installed['JAVA_HOME']}/bin/java", installed["SPARK_HOME"], f"{installed['SPARK_HOME']}/conf")
+    assert archive_build.is_usable(*built_with)
+    archive = class_archive.path_for(*built_with)
+    intact = archive.rename(archive.with_suffix(".intact"))
+    try:
+        with Path(shutil.copyfile(intact, archive)).open("r+b") as file:
+            file.seek(intact.stat().st_size // 4)
+            if truncated:
+                file.truncate()
+            else:
+                file.write(b"\xff" * 4096)
+        assert "/spark-core_" in submit_source(installed, tmp_path, "")
+        assert not archive_build.is_usable(*built_with)
+    finally:
+        intact.replace(archive)

@@ -44,7 +44,10 @@ def command_line(
     conf, own_conf = (each.get("SPARK_CONF_DIR") or f"{home}/conf" for each in (environment, own))
     entries = class_path(command.class_path_entries, conf, home, environment, mark_directories=trusted is None)
     options = [*file_options(Path(own_conf) / "java-opts"), "-cp", ":".join(entries), f"-Xmx{memory_mb}M", *command.java_opts]
-    options = class_archive.with_archive(executable(environment), options, home, environment)
+    # The selection of the archive accesses the first class path entry and the Java installation.
+    selectors = ("SPARK_CONF_DIR", "JAVA_HOME", *(() if own.get("JAVA_HOME") else ("PATH",)))
+    if not command.class_path_entries and all(environment.get(name) == own.get(name) for name in selectors):
+        options = class_archive.with_archive(executable(own), options, home, environment)
     argv, files = with_secrets_apart(executable(own), options, [command.main_class, *command.arguments], private)
     return [executable(environment), *argv[1:]], files
 
