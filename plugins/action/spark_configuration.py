@@ -44,7 +44,9 @@ class ActionModule(HostAction):
         conf_files = [self._with_content(file) for file in spark_extras.conf_files(variables["spark_conf_files"])]
         state = spark_extras.parse_state(
             self._checked_query(
-                spark_extras.state_query(variables["spark_conf_dir"], spark_extras.version_dirs(variables).values(), jars),
+                spark_extras.state_query(
+                    variables["spark_conf_dir"], spark_extras.version_dirs(variables).values(), jars, variables["spark_install_root"]
+                ),
                 "Listing the extra jars and configuration files",
             )
         )

@@ -19,7 +19,7 @@ VERSIONS = {"spark_version": "4.3.0", "spark_extra_versions": ["3.5.9"], "_spark
 
 
 def host_state(root: Path, *jars: str) -> spark_extras.HostState:
-    command = spark_extras.state_query(str(root), [str(root)], jars)
+    command = spark_extras.state_query(str(root), [str(root)], jars, str(root))
     return spark_extras.parse_state(subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=True).stdout)
 
 
@@ -138,3 +138,10 @@ def test_file_without_secrets(name: str, text: str, public: str) -> None:
 @pytest.mark.parametrize("lines", [["A=1", 'export DB_PASSWORD="x', 'y"'], ["A=1", "login \\", "DB_PASSWORD=x"]])
 def test_no_shell_line_is_public_if_a_secret_spans_lines(lines: list[str]) -> None:
     assert spark_secrets.shell_without_secrets(lines) == []
+
+
+def test_the_state_lists_the_archives_of_all_installed_versions(tmp_path: Path) -> None:
+    assert host_state(tmp_path).archives == ()
+    write(tmp_path / "spark-3.4.4/class-archive/conf.jar", "")
+    write(tmp_path / "spark-foreign/class-archive/other", "")
+    assert host_state(tmp_path).archives == (f"{tmp_path}/spark-3.4.4/class-archive",)

@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.class_archive import FIRST_JAR
 
 #: The file in spark_conf_dir that lists the files of spark_conf_files, so that a later run can remove them.
 MANIFEST = ".extra-files"
@@ -67,6 +68,7 @@ class HostState:
     public_files: tuple[str, ...] = ()
     jars: Mapping[str, str] = field(default_factory=dict)  # The SHA-256 of each extra jar, by path.
     other_jars: Mapping[str, str] = field(default_factory=dict)  # The SHA-256 of regular files in jars/ named like an extra jar, by path.
+    archives: tuple[str, ...] = ()  # The directories of the class data archives, including those of Spark versions that are no longer used.
 
 
 def loggers(given: Mapping[str, Any] | None) -> dict[str, str]:
@@ -202,7 +204,7 @@ def _reject_unknown_keys(where: str, entry: Mapping[str, Any], known: Sequence[s
         raise ValueError(f"{where} has the unknown key {unknown[0]}. The valid keys are {', '.join(known)}.")
 
 
-def state_query(conf_dir: str, directories: Iterable[str], paths: Iterable[str]) -> str:
+def state_query(conf_dir: str, directories: Iterable[str], paths: Iterable[str], install_root: str = "/opt/spark") -> str:
     """Return a read-only shell command whose output `parse_state` reads. `paths` are the wanted jars."""
     conf = shlex.quote(conf_dir)
     files = [*(f"{shlex.quote(directory)}/{JAR_DIR}/*.jar" for directory in directories), *(shlex.quote(jar_link(path)) for path in paths)]
@@ -210,6 +212,7 @@ def state_query(conf_dir: str, directories: Iterable[str], paths: Iterable[str])
         'echo "machine $(uname -m)"; '
         f"if [ -f {conf}/{MANIFEST} ]; then sed 's/^/conf /' {conf}/{MANIFEST}; fi; "
         f'for f in {conf}/{PUBLIC_DIR}/*; do if [ -f "$f" ]; then echo "public ${{f##*/}}"; fi; done; '
+        f'for f in {shlex.quote(install_root)}/spark-*/{FIRST_JAR}; do if [ -f "$f" ]; then echo "archive ${{f%/*}}"; fi; done; '
         f'for f in {" ".join(files)}; do if [ -f "$f" ] && [ ! -h "$f" ]; then echo "jar $(sha256sum <"$f" | cut -c-64) $f"; fi; done'
     )
 
@@ -227,6 +230,7 @@ def parse_state(output: str) -> HostState:
         machine="".join(values("machine")),
         conf_files=tuple(name for name in values("conf") if _FILE_NAME.fullmatch(name) and name not in RESERVED),
         public_files=tuple(values("public")),
+        archives=tuple(values("archive")),
         jars=extra,
         other_jars={path: sha256 for path, sha256 in digests.items() if path not in extra},
     )

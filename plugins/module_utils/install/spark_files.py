@@ -52,7 +52,7 @@ def spark_files(
     profile = render("profile.sh.j2", exported=spark_config.login_environment(variables), accounts=_fallback_accounts(variables))
     entries = [
         *_directories(variables),
-        *_archive_files(variables, render),
+        *_archive_files(variables, render, state),
         *daemon_files,
         *_configuration_files(variables, render, event_logs_reachable, state, conf_files),
         *_application_files(variables, render),
@@ -216,13 +216,13 @@ def _archive_hook(variables: Variables) -> str:
     return f"{posixpath.dirname(variables['cluster_python'])}/class_archive.sh"
 
 
-def _archive_files(variables: Variables, render: Render) -> list[Entry]:
+def _archive_files(variables: Variables, render: Render, state: HostState) -> list[Entry]:
     """Return the scripts that add the class data archive to spark-submit's JVM, or remove the scripts and the archives."""
     hook = _archive_hook(variables)
     script = f"{hook.removesuffix('.sh')}.py"
     if not variables["spark_class_archive"]:
         archives = [f"{home}/{class_archive.DIRECTORY}" for home in spark_extras.version_dirs(variables).values()]
-        return [_absent(path) for path in (hook, script, *archives)]
+        return [_absent(path) for path in dict.fromkeys((hook, script, *archives, *state.archives))]
     source = Path(class_archive.__file__).read_text(encoding="utf-8")
     return [{"path": script, "content": source}, {"path": hook, "content": render("class_archive.sh")}]
 
