@@ -36,7 +36,7 @@ from .launching.fetch_limits import FetchError
 from .launching.launch import HostLaunchError, LaunchError
 from .orphan_scan import restore_live_shims
 from .prefork import ShimLauncher
-from .prepare import Preparer, about, resources_of, restore, write_launch_files
+from .prepare import Preparer, about, resources_of, restore, seal_of, write_launch_files
 from .restart_policy import RETRY_S
 from .runs import DELETED, Run, ShimSpec, Unit, forget_secrets, remove_old_runs, run_directories, was_prepared
 from .sampling import Sampler
@@ -63,7 +63,7 @@ class Pool:
     def __init__(self, settings: WorkerSettings, layout: Layout, journal: Journal, on_report: Callable[[ProcessReport], None]) -> None:
         """Create an empty pool. Call `adopt` before any other method."""
         self.settings, self.layout, self.journal, self.on_report = settings, layout, journal, on_report
-        self.preparer = Preparer(settings, layout)
+        self.preparer, self._seal = Preparer(settings, layout), seal_of(settings)
         self.health = HostHealth(settings, layout, runs_java=bool(self.preparer.homes.lines()))
         self.active: dict[ProcessRef, ActiveProcess] = {}
         self.finished: dict[ProcessRef, ProcessReport] = {}  # oldest first
@@ -258,7 +258,7 @@ class Pool:
         for process in list(self.active.values()):
             what = process.description or process.application
             if what is not None:
-                await asyncio.to_thread(write_launch_files, self.layout.attempt(process.ref), process, about(what))
+                await asyncio.to_thread(write_launch_files, self.layout.attempt(process.ref), process, about(what), self._seal)
                 if process.ref not in self.active:  # The process terminated during the write, so remove its secrets again.
                     forget_secrets(self.layout.attempt(process.ref))
 
@@ -342,7 +342,7 @@ class Pool:
             if what is not None:
                 self._display_fields[process.ref.owner] = about(what)
                 await asyncio.to_thread(
-                    write_launch_files, self.layout.attempt(process.ref), process, self._display_fields[process.ref.owner]
+                    write_launch_files, self.layout.attempt(process.ref), process, self._display_fields[process.ref.owner], self._seal
                 )
             process.report = await self.journal.entry(process.report)
         except OSError as error:
@@ -660,4 +660,6 @@ class Pool:
     def _restore(self, process: ActiveProcess) -> None:
         """Load a process's description from launch.json. If the file is missing or corrupt, the process cannot be restarted."""
         with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
-            restore(process, read_json(self.layout.attempt(process.ref) / "launch.json"))
+            body = read_json(self.layout.attempt(process.ref) / "launch.json")
+            if not self._seal or ("seal" in body and body["seal"] == self._seal):
+                restore(process, body)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import dataclasses
 import functools
+import hmac
 import json
 import os
 import pwd
@@ -217,9 +218,15 @@ def about(what: DriverDescription | ApplicationDescription) -> Mapping[str, str]
     return launch.display_fields(what) if isinstance(what, DriverDescription) else executor.display_fields(what)
 
 
-def write_launch_files(attempt: Path, process: ActiveProcess, display_fields: Mapping[str, str]) -> None:
+def seal_of(settings: WorkerSettings) -> str:
+    """Return the value that marks a launch.json as written with separate users, or "". Earlier jobs could forge that file's account."""
+    auth = settings.spark_auth if settings.separate_users else None  # No job has ever had this secret.
+    return hmac.digest(auth.secret.encode(), b"launch.json", "sha256").hex() if auth else ""
+
+
+def write_launch_files(attempt: Path, process: ActiveProcess, display_fields: Mapping[str, str], seal: str = "") -> None:
     """Write launch.json durably, and about.json, which only the web UI uses. Raises OSError."""
-    write_private(attempt / "launch.json", stored(process))
+    write_private(attempt / "launch.json", stored(process) | ({"seal": seal} if seal else {}))
     (attempt / "about.json").write_text(json.dumps(display_fields))
 
 

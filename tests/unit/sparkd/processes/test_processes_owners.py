@@ -23,12 +23,13 @@ from fake_launcher import FakeLauncher
 from gateway_harness import BACKEND, LINES, described, submission
 
 from sparkd.core.values import ApplicationDescription, DriverDescription, ProcessRef, ProcessReport, RunAs, Upload
-from sparkd.processes import cleanup, job_dirs, launcher_client, scratch, shuffle_files
+from sparkd.processes import cleanup, job_dirs, launcher_client, prepare, scratch, shuffle_files
 from sparkd.processes.active_process import ActiveProcess
 from sparkd.processes.files import Layout
 from sparkd.processes.launching import staging
 from sparkd.processes.launching.fetch_limits import FetchError
 from sparkd.processes.launching.launch import HostLaunchError, LaunchError
+from sparkd.processes.pool import Pool
 from sparkd.processes.prepare import Preparer
 from sparkd.processes.runs import PRIVATE_DIRECTORY, ShimSpec, Unit
 from sparkd.processes.shim import LauncherError
@@ -308,3 +309,12 @@ def test_the_owner_removes_files_that_the_shuffle_service_does_not_serve(host: H
     asyncio.run(shuffle_files.clean_after(1, "app-1", 0, [local], True, None, Unit(host.launcher.socket, AS_ALICE.account)))
     assert {path.name for path in local.glob("b/0c/*")} == {"s.data", "s.index", "rdd_1_1"}
     assert [request["account"] for request in host.launcher.requests()] == [AS_ALICE.account]
+
+
+@pytest.mark.parametrize(("secret", "restored"), [(SHARED, True), ("the secret before the switch", False), (None, False)])
+def test_a_launch_file_from_before_the_switch_cannot_choose_an_account(host: Host, secret: str | None, restored: bool) -> None:
+    report, attempt = ProcessReport(DRIVER, "RUNNING", 1, 900), host.layout.attempt(DRIVER)
+    seal = prepare.seal_of(replace(host.settings, spark_auth=SparkAuth(secret))) if secret else ""
+    prepare.write_launch_files(attempt, ActiveProcess(report, DriverDescription("command"), run_as=AS_ALICE), {}, seal)
+    Pool(host.settings, host.layout, None, print)._restore(adopted := ActiveProcess(report))
+    assert (adopted.run_as == AS_ALICE, adopted.description is not None) == (restored, restored)
