@@ -109,11 +109,23 @@ def test_an_entry_for_a_built_in_user_does_not_remove_the_login_admin() -> None:
 def test_a_removed_user_stays_removed_and_returns_with_a_new_number() -> None:
     first = deploy()
     removed = deploy(deploy(first, {"bob": SUBMITTER}), {"bob": SUBMITTER})
-    assert parse(removed["users"]).removed == {"ada"}
+    assert parse(removed["users"]).removed == {"ada", "vic"}
     # An older backup must not make the number of the removed user valid again.
     again = deploy(removed, registry=first["registry"])
     assert differing(first, again) == {"ada"} and not parse(again["users"]).removed
-    assert Registry.parse(again["registry"]).numbers()["ada"] == 5
+    assert Registry.parse(again["registry"]).numbers()["ada"] == 6
+
+
+@pytest.mark.parametrize("between", [{"ada": SUBMITTER}, {"vic": SUBMITTER}])
+def test_the_tokens_of_a_former_viewer_never_become_valid_again(between: dict[str, Any]) -> None:
+    first = deploy()
+    own, plain = web_logins.user_token(first["rest"], parse(first["users"]).users["vic"]), web_logins.token(first["rest"], "vic", "viewer")
+    key, restored = base64.urlsafe_b64decode(first["rest"] + "=="), deploy(registry=first["registry"])
+    assert auth.read_listed(own, key, parse(restored["users"])).identity.name == "vic"
+    for chosen in (removed := deploy(first, between), deploy(removed)):
+        for token in (own, plain):
+            with pytest.raises(auth.BadToken):
+                auth.read_listed(token, key, parse(chosen["users"]))
 
 
 def test_a_backup_restores_the_secrets_on_rebuilt_masters() -> None:
@@ -154,6 +166,7 @@ SEPARATE = {"spark_daemons": "sparkd", "cluster_secure": True, "zookeeper_tls": 
         ({"spark-ha": SUBMITTER}, {}, "built-in user"),
         ({"shared": {"password": "x"}}, {}, "built-in user"),
         ({"prometheus": SUBMITTER}, {}, "own tokens"),
+        ({"prometheus": {}}, {}, "own tokens"),
         ({"master": SUBMITTER}, {}, "spark_master_user"),
         ({"shuffle": SUBMITTER}, {}, "shuffle service"),
         ({"ada": SUBMITTER | {"account": "root"}}, {}, "used by root"),

@@ -4,6 +4,7 @@ A line has one of these forms:
 
     NAME:HASH:ROLE                                  a login; HASH is a bcrypt hash, or empty for a user without a password
     NAME:HASH:ROLE:ACCOUNT:QUEUES:GRANTS:SECRET     a user who can run work; QUEUES and GRANTS are separated by commas
+    NAME:HASH:ROLE:SALT                             a viewer on a cluster with separate users
     NAME::removed                                   a removed user, whose work the leader kills
 
 A missing line never kills work, because one master's file can be older than another's.
@@ -24,7 +25,7 @@ log = logging.getLogger(__name__)
 
 REMOVED = "::removed"
 _HASH = r"\$2[aby]\$(?:0[4-9]|[12][0-9]|3[01])\$[./A-Za-z0-9]{53}"
-_LINE = re.compile(rf"([^:]+):({_HASH}|):({'|'.join(Role)})(?::([^:]+):([^:]*):([^:]*):(.+))?")
+_LINE = re.compile(rf"([^:]+):({_HASH}|):({'|'.join(Role)})(?::([^:]+):([^:]*):([^:]*):(.+)|:([0-9a-f]+))?")
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,8 +44,8 @@ def parse(text: str) -> UserList:
         if not each or each.startswith("#"):
             continue
         if match := _LINE.fullmatch(each):
-            name, hashed, role, account, queues, grants, secret = match.groups("")
-            users[name] = User(name, Role(role), hashed, account, secret, _items(queues), _items(grants))
+            name, hashed, role, account, queues, grants, secret, salt = match.groups("")
+            users[name] = User(name, Role(role), hashed, account, secret, _items(queues), _items(grants), salt)
         elif each.endswith(REMOVED) and each.count(":") == 2:
             removed.add(each.removesuffix(REMOVED))
         else:
@@ -55,7 +56,7 @@ def parse(text: str) -> UserList:
 def line(user: User) -> str:
     """Return a user's line, without the line break."""
     work = (user.account, ",".join(user.queues), ",".join(user.grants), user.secret) if user.secret else ()
-    return ":".join((user.name, user.password_hash, user.role, *work))
+    return ":".join((user.name, user.password_hash, user.role, *(work or filter(None, [user.salt]))))
 
 
 def _items(text: str) -> tuple[str, ...]:

@@ -58,6 +58,7 @@ class User:
     secret: str = field(default="", repr=False)
     queues: tuple[str, ...] = ()
     grants: tuple[str, ...] = ()
+    salt: str = ""  # With separate users, this distinguishes a viewer's credentials from those of a removed user with the same name.
 
 
 def may_administer(client: Client) -> bool:

@@ -20,6 +20,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import CONNECT_USER, PLAYBOOK_USER, SHARED_USER
 
 FIRST_UID = 70000
+#: The prefix of a viewer's name in the registry. A viewer has no account, and its number determines only its salt.
+VIEWER = "viewer:"
 
 
 @dataclass(frozen=True)
@@ -123,13 +125,15 @@ def separated(
 
     new_key = secrets.token_urlsafe(32)
     registry = merged([chosen["registry"]]) or Registry(new_key, first_uid=int(given.get("first_uid", FIRST_UID)))
-    registry = replace(registry, key=new_key if rotate else registry.key).with_users([one.name for one in logins if one.runs_work])
+    names = [*(one.name for one in logins if one.runs_work), *(VIEWER + one.name for one in logins if not one.runs_work)]
+    registry = replace(registry, key=new_key if rotate else registry.key).with_users(names)
     numbers = registry.numbers()
     raised = {(numbers[one.name], one.generation) for one in logins if one.generation}
     registry = replace(registry, generations=registry.generations | raised)
     own = {one.name: registry.secret(one.name, numbers[one.name], one.generation) for one in logins if one.runs_work}
+    own |= {one.name: registry.secret(VIEWER, numbers[VIEWER + one.name])[:16] for one in logins if not one.runs_work}
     own |= {SHARED_USER: chosen["spark"]} if SHARED_USER in own else {}
-    removed = sorted(set(registry.names) - {one.name for one in logins})
+    removed = sorted({name.removeprefix(VIEWER) for name in registry.names} - {one.name for one in logins})
     text = web_logins.users_file(logins, existing("users"), own) + "".join(f"{name}{users_file.REMOVED}\n" for name in removed)
     result = {
         "registry": registry.text(),

@@ -118,7 +118,7 @@ def _login(name: str, entry: Any, separate: bool) -> Login:
 
 def _with_work(login: Login, entry: Mapping[str, Any], where: str) -> Login:
     """Add the fields that only a cluster with separate users reads. Raises ValueError."""
-    if login.runs_work and login.name in TOKEN_SUBJECTS:
+    if login.name in TOKEN_SUBJECTS:
         raise ValueError(f"{where} is a name that the cluster's own tokens use. Choose another name.")
     given = [key for key in ("account", "queues", "grants", "generation") if entry.get(key)]
     if given and not login.runs_work and login.name not in BUILT_IN:
@@ -139,7 +139,7 @@ def _with_work(login: Login, entry: Mapping[str, Any], where: str) -> Login:
 
 
 def users_file(wanted: Sequence[Login], current: str, secrets: Mapping[str, str] | None = None) -> str:
-    """Return the text of the users file. `secrets` has the secret of each user that runs work on a cluster with separate users.
+    """Return the text of the users file. `secrets` has each user's secret, or a viewer's salt, on a cluster with separate users.
 
     A hash in the `current` text is kept if it still matches, because each new hash has a new salt.
     """
@@ -148,7 +148,8 @@ def users_file(wanted: Sequence[Login], current: str, secrets: Mapping[str, str]
     def line(login: Login) -> str:
         hashed = _hash(login.password, hashes.get(login.name, "")) if login.password else login.password_hash
         account, secret = login.account or created_account(login.name), (secrets or {}).get(login.name, "")
-        return str(user_lines.line(User(login.name, Role(login.role), hashed, account, secret, login.queues, login.grants)))
+        user = User(login.name, Role(login.role), hashed, account, secret, login.queues, login.grants)
+        return str(user_lines.line(user if login.runs_work else replace(user, secret="", salt=secret)))
 
     return "".join(f"{line(login)}\n" for login in wanted)
 

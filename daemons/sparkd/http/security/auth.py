@@ -163,7 +163,7 @@ def read_listed(token: str, key: bytes, listed: UserList) -> SignedToken:
             raise BadToken("only the token of a listed user can have the role submitter")
         if (name := found.identity.name) in listed.removed:
             raise BadToken("its user was removed")
-        if name in listed.users and listed.users[name].secret:  # Neither the user's role nor a new generation would affect this token.
+        if (user := listed.users.get(name)) and (user.secret or user.salt):  # No change of the user would affect this token.
             raise BadToken(f"it was not issued for the listed user {name}; get a new client bundle, or run `sparkd token` on a master")
         return found
     user = listed.users.get(kid.removeprefix(KID_PREFIX))

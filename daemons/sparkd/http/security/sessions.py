@@ -62,4 +62,4 @@ class Sessions:
         return Revocation(kind, name, now_ms, identity.name, now_ms + SESSION_S * 1000)
 
     def _key(self, user: User) -> bytes:
-        return hmac.digest(self._token_key + (user.password_hash + user.secret).encode(), b"session", "sha256")
+        return hmac.digest(self._token_key + (user.password_hash + user.secret + user.salt).encode(), b"session", "sha256")
