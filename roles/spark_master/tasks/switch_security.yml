@@ -1,5 +1,14 @@
 ---
 # Preflight has verified that all hosts are in this run and that no running work is lost. The later plays start the stopped services.
+- name: Verify that the host can turn separate users on
+  when: _spark_master_separates
+  become: true
+  users_switch:
+    user: "{{ spark_user }}"
+    warehouse: "{{ cluster_warehouse_path if inventory_hostname in cluster_warehouse_hosts else '' }}"
+  check_mode: true
+  changed_when: false
+
 - name: Create the marker file that makes the next run finish an interrupted switch
   when: cluster_is_master or cluster_is_zookeeper
   become: true
@@ -19,3 +28,10 @@
     _service_spec: {name: "{{ _spark_master_stopping }}", timeout: 120}
     _service_operation: stop
     _service_options: {strict: true, with_former: "{{ _spark_master_stopping != 'zookeeper' }}"}
+
+# Earlier jobs ran as spark_user, which can read the new secrets and act as every user.
+- name: Kill the Spark user's remaining processes, and replace its start-up files
+  when: _spark_master_separates
+  become: true
+  users_switch:
+    user: "{{ spark_user }}"

@@ -90,3 +90,5 @@ _spark_master_service:
 _spark_master_moved: >-
   {{ cluster_masters | select('in', ansible_play_hosts) | spark_ha.standalone.service_moved_masters(hostvars, cluster_place.identity) }}
 _spark_master_mark: "{{ hostvars[_spark_master_moved | first].__spark_master_mark.stdout | from_json }}"
+_spark_master_separates: >-
+  {{ __preflight_verdict.replaces_ssh_keys | default(false) and cluster_has_spark and 'preflight_without_python' not in group_names }}
