@@ -24,8 +24,9 @@ DIRECTORY = "class-archive"
 FIRST_JAR = f"{DIRECTORY}/conf.jar"
 #: A JSON object with the arguments "java" and "conf" of the last successful build.
 RECORD = f"{DIRECTORY}/built-with.json"
-#: Without this option, Java does not verify the archive's checksums, and a damaged file could crash a job.
-VERIFY = "-XX:+VerifySharedSpaces"
+#: Java must verify the checksums, because a damaged archive could crash a job. Java must not move the archive to a random address, because
+#: each JVM would then have a private copy of about 140 MiB, which counts against the job's memory limit.
+FLAGS = ("-XX:+VerifySharedSpaces", "-XX:+UnlockDiagnosticVMOptions", "-XX:ArchiveRelocationMode=0")
 _SUBMIT = "org.apache.spark.deploy.SparkSubmit"
 _OPTION_VARIABLES = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")
 #: Matches options that configure class sharing or loading themselves, that read unknown options from a file, or that need another archive.
@@ -99,7 +100,7 @@ def with_archive(
     except (OSError, ValueError, LookupError, RuntimeError):  # Path.resolve raises RuntimeError for a symlink loop.
         return list(options)
     # If Java rejects the archive, it continues without it, but would print a warning to the job's stdout.
-    flags = [f"-XX:SharedArchiveFile={archive}", VERIFY, "-Xlog:cds*=off"]
+    flags = [f"-XX:SharedArchiveFile={archive}", *FLAGS, "-Xlog:cds*=off"]
     # The directory is also listed after the jars, for programs that read java.class.path.
     return [*flags, *options[:at], ":".join([class_path(home), conf, *rest[len(jars) :]]), *options[at + 1 :]]
 

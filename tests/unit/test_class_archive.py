@@ -28,7 +28,7 @@ from sparkd.rpc.spark.messages import Command
 
 HOOK = Path(__file__).resolve().parents[2] / "templates/class_archive.sh"
 SUBMIT = "org.apache.spark.deploy.SparkSubmit"
-FLAGS = ["-XX:+VerifySharedSpaces", "-Xlog:cds*=off"]
+FLAGS = ["-XX:+VerifySharedSpaces", "-XX:+UnlockDiagnosticVMOptions", "-XX:ArchiveRelocationMode=0", "-Xlog:cds*=off"]
 #: The archive is a copy of the class list. Without -Xshare:dump, the script prints its arguments.
 JAVA = '#!/bin/sh\ncase $* in *-Xshare:dump*) cp classes new.jsa ;; *) printf "%s\\0" "$@" ;; esac\n'
 TRAINING = '#!/bin/sh\nprintf "uid/$(id -u) id: 1\\nEvil id: 2 super: 1 source: /tmp/evil.jar\\n" >../loaded\n'
@@ -103,7 +103,7 @@ def test_a_users_class_path_or_a_large_heap_turns_the_archive_off(host: Installa
 def test_another_configuration_directory_or_a_class_in_it_turns_the_archive_off(host: Installation) -> None:
     host.build()
     (host.root / "link").symlink_to(host.conf)
-    assert host.argv(SPARK_CONF_DIR=f"{host.root}/link")[2:4] == FLAGS
+    assert host.argv(SPARK_CONF_DIR=f"{host.root}/link")[2:6] == FLAGS
     assert host.argv(SPARK_CONF_DIR=str(host.root))[1:3] == ["-cp", f"{host.root}/:{host.jars}"]
     write(Path(host.conf, "org/apache/spark/SparkEnv.class"))
     assert host.is_unchanged(host.argv())
@@ -126,7 +126,7 @@ def test_the_first_jar_lists_the_configuration_and_spark_4s_logging_jar(host: In
     with zipfile.ZipFile(Path(host.home, class_archive.FIRST_JAR)) as jar:
         manifest = jar.read("META-INF/MANIFEST.MF").decode().replace("\n ", "")
     assert manifest.endswith(f"\nClass-Path: file://{host.conf}/ file://{host.home}/jars/slf4j-api-2.jar\n")
-    assert host.argv()[4:6] == ["-cp", host.archived]
+    assert host.argv()[6:8] == ["-cp", host.archived]
 
 
 def test_an_archive_that_java_rejects_is_not_installed(host: Installation) -> None:

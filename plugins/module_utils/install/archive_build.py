@@ -112,7 +112,7 @@ def _java(java: str, home: str, archive: str | Path) -> list[str]:
 
 def _verify(java: str, home: str, archive: Path) -> None:
     """Raise BuildError if Java rejects the archive, because jobs would not report that. Raises OSError."""
-    _run("java -Xshare:on", [*_java(java, home, archive), "-Xshare:on", class_archive.VERIFY, "-version"], archive.parent, {})
+    _run("java -Xshare:on", [*_java(java, home, archive), "-Xshare:on", *class_archive.FLAGS, "-version"], archive.parent, {})
 
 
 def _publish(path: Path, content: bytes) -> None:
