@@ -129,7 +129,7 @@ AUXILIARY = (
         group="spark_history",
         role="spark_history",
         units={"spark-history.service": _always},
-        ports=[Port("spark_history_port", "the history server's web UI", "browsers", status_key="history")],
+        ports=[Port("spark_history_port", "the history server's web UI", "browsers; on a secure cluster, masters", status_key="history")],
         health=_check("port", "spark_history_port"),
         stop_order=20,
         conf_files={"history.opts": "spark_history_properties"},
