@@ -16,7 +16,8 @@ LINE_LENGTH = 1000
 _EXCEPTION = re.compile(rb'^(?:Traceback \(most recent call last\):\r?\n(?:[ \t].*\n)++|(?=Exception in thread "main" ))(.+)', re.MULTILINE)
 #: Matches the start of a log record, which is a date or a JSON object. A log record ends a stack trace.
 _LOG_RECORD = re.compile(rb'^(?:\d+[-/]\d+[-/]\d+|\{")', re.MULTILINE)
-_CAUSE = re.compile(rb"^Caused by: .*", re.MULTILINE)
+#: Matches a cause. Py4J's error names only the failed call, and its next line has the Java exception after a colon.
+_CAUSE = re.compile(rb"(?:^Caused by|(?<=\A\n)): .*", re.MULTILINE)
 #: Spark reports a Python worker that died with this text. The root cause in the stack trace is then only a closed connection.
 _WORKER_EXIT = b"Python worker exited unexpectedly"
 _WORKER_EXIT_CAUSE = (

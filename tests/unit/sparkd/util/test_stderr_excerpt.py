@@ -19,10 +19,12 @@ PYTHON = 'Traceback (most recent call last):\n  File "job.py", line 1, in <modul
         (f"Caused by: earlier\n{JVM}\n{FRAMES}{RECORD}Caused by: later\n", JVM),
         (f"{JVM} of run 1\nCaused by: A\n{JVM} of run 2\n", f"{JVM} of run 2"),
         (f"{PYTHON}Py4JJavaError: failed\n{FRAMES}Caused by: A\n", "Py4JJavaError: failed\nCaused by: A"),
+        (f"{PYTHON}Py4JJavaError: failed\n: Job aborted: limit\n{FRAMES}: other\n", "Py4JJavaError: failed\n: Job aborted: limit"),
+        (f"{PYTHON}Py4JJavaError: failed\n: Job aborted\n{FRAMES}Caused by: A\n", "Py4JJavaError: failed\nCaused by: A"),
         (f"{JVM}{'x' * 5000}\n", f"{JVM}{'x' * 5000}"[:LINE_LENGTH]),
         (FRAMES, ""),
     ],
-    ids=["root cause", "unrelated causes", "last run", "python", "long line", "no exception"],
+    ids=["root cause", "unrelated causes", "last run", "python", "py4j message", "py4j root cause", "long line", "no exception"],
 )
 def test_exception_above_the_tail(log: str, exception: str) -> None:
     assert excerpt((log + RECORD * 60).encode(), False) == Excerpt(RECORD * 40, exception)
