@@ -47,15 +47,15 @@ def run(argv: list[str]) -> int:
         action="append",
         default=[],
         metavar="NAME",
-        help="import --check: an application that will have been stopped",
+        help="import: an application whose records may be lost",
     )
     options.add_argument("--properties-file", default="", metavar="FILE", help="read Spark properties from FILE, not spark-defaults.conf")
     options.add_argument("--json", action="store_true", help="show, import: print the output as JSON")
     args = options.parse_args(argv)
     if args.what != "import" and (args.check or args.untouched or args.resume or args.above):
         raise UsageError(f"{args.what}: --resume, --above, --check and --untouched apply only to import")
-    if args.ignore_application and not args.check:
-        raise UsageError("--ignore-application applies only to import --check")
+    if args.ignore_application and args.what != "import":
+        raise UsageError("--ignore-application applies only to import")
     if args.what == "show":
         _show(_load(args.file), args.json)
         return 0
@@ -99,7 +99,7 @@ def _import(settings: RecoverySettings, backup: Backup, before: Backup, args: ar
         kept = settings.state_dir / f"replaced-{time.strftime('%Y%m%d%H%M%S')}.json"
         _save(before, str(kept))
     if not args.check:
-        backup_io.write(settings, backup, args.untouched, last_epoch)
+        backup_io.write(settings, backup, args.untouched, last_epoch, args.ignore_application)
     previous = f"{len(before.raws)} records of cluster {before.cluster_id}, no unfinished work" if before.raws else "an empty state store"
     outcome = [f"{'would replace' if args.check else 'replaced'}: {previous}{f', saved to {kept}' if kept else ''}"]
     return [*outcome, "a leader is using this state store; stop all masters before the import"] if before.led and not args.json else outcome

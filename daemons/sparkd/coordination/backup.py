@@ -152,7 +152,7 @@ def active_ids(found: Iterable[records.Decoded]) -> list[str]:
 def blockers(store: Backup, cluster_id: str, ignored: Collection[str] = ()) -> list[str]:
     """Return the ids of the records that prevent restoring cluster `cluster_id` into the store.
 
-    Unfinished drivers and applications block a restore, except for the applications whose name is in `ignored`.
+    Unfinished drivers and applications block a restore. Applications whose name is in `ignored` never count, in any state.
 
     Live workers alone do not block a restore, because workers also register with a new, empty cluster. There is one exception: the store
     already belongs to `cluster_id` and holds finished drivers or applications. That cluster is in use, and a restore would roll it back.
@@ -161,8 +161,8 @@ def blockers(store: Backup, cluster_id: str, ignored: Collection[str] = ()) -> l
     if not store.cluster_id:  # An import writes the cluster id last, so any records here were left by an interrupted import.
         return active_ids(found)
     work = [record for record in found if record.kind in ("driver", "application")]
-    in_service = bool(work) and store.cluster_id == cluster_id
     work = [one for one in work if one.kind == "driver" or one.record.get("description", {}).get("name") not in ignored]
+    in_service = bool(work) and store.cluster_id == cluster_id
     return active_ids(work) or (active_ids(found) if in_service else [])
 
 

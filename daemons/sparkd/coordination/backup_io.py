@@ -58,11 +58,12 @@ def check_overwritable(there: Backup, stopped: bool, cluster_id: str = "", ignor
         )
 
 
-def write(settings: RecoverySettings, backup: Backup, untouched: bool, above: int = 0) -> None:
+def write(settings: RecoverySettings, backup: Backup, untouched: bool, above: int = 0, ignored: Collection[str] = ()) -> None:
     """Replace the contents of the store with a backup.
 
     untouched: true if no master has been leader since the backup. The driver states in the backup are then still accurate.
     above: a lower bound for the epoch numbers (term numbers) of all future leaders.
+    ignored: the names of applications that may be lost.
     Raises RestoreRejected, CoordinationError.
     """
     made_ms = now().wall_ms
@@ -71,9 +72,9 @@ def write(settings: RecoverySettings, backup: Backup, untouched: bool, above: in
         wanted[COUNTERS] = wanted.pop(COUNTERS)
     snapshot = Snapshot(backup.cluster_id, max(floor(backup, made_ms), above), 0, led=True, seen_ms=made_ms, raws=wanted)
     if settings.mode == "ZOOKEEPER":
-        asyncio.run(run_in_session(settings, CONNECT_TIMEOUT_S, lambda bridge, place: _write(bridge, place, settings, snapshot)))
+        asyncio.run(run_in_session(settings, CONNECT_TIMEOUT_S, lambda bridge, place: _write(bridge, place, settings, snapshot, ignored)))
     else:
-        _write_directory(_path(settings), snapshot)
+        _write_directory(_path(settings), snapshot, ignored)
 
 
 def _path(settings: RecoverySettings) -> Path:
@@ -131,7 +132,9 @@ async def _children(bridge: Bridge, path: str) -> list[str]:
         return []
 
 
-async def _write(bridge: Bridge, place: layout.StoreLocation, settings: RecoverySettings, snapshot: Snapshot) -> None:
+async def _write(
+    bridge: Bridge, place: layout.StoreLocation, settings: RecoverySettings, snapshot: Snapshot, ignored: Collection[str]
+) -> None:
     """Restore a snapshot into ZooKeeper.
 
     This process joins the leader election and must be first in it. No master can then become leader until the restore has finished.
@@ -141,7 +144,7 @@ async def _write(bridge: Bridge, place: layout.StoreLocation, settings: Recovery
     try:
         if layout.election_order(await bridge.children(place.election))[0] != latch.rpartition("/")[2]:
             raise RestoreRejected(f"the store at {place.hosts}{place.base} has an active leader: stop all masters first")
-        check_overwritable(await _read(bridge, place), stopped=False, cluster_id=snapshot.cluster_id)
+        check_overwritable(await _read(bridge, place), stopped=False, cluster_id=snapshot.cluster_id, ignored=ignored)
         await bootstrap.restore(bridge, place, latch, snapshot, complete=True)
     finally:
         await bridge.delete(latch)
@@ -175,9 +178,9 @@ def _read_directory(path: Path) -> Backup:
     return Backup(mark.cluster_id, max(number, mark.floor), made_ms, led, "FILESYSTEM", raws)
 
 
-def _write_directory(path: Path, snapshot: Snapshot) -> None:
+def _write_directory(path: Path, snapshot: Snapshot, ignored: Collection[str]) -> None:
     there = _read_directory(path)
-    check_overwritable(there, stopped=True, cluster_id=snapshot.cluster_id)
+    check_overwritable(there, stopped=True, cluster_id=snapshot.cluster_id, ignored=ignored)
     counter = Counter(path, "spark.deploy.recoveryDirectory")
     counter.prepare()
     if not counter.lock.acquire():

@@ -13,7 +13,7 @@
       become: true
       become_user: "{{ cluster_master_user }}"
       ansible.builtin.command:
-        argv: "{{ _restore_import }}"
+        argv: "{{ _restore_import + _restore_connect }}"
         stdin: "{{ __restore.records }}"
       environment: "{{ _restore_environment }}"
       register: __restore_done

@@ -29,8 +29,8 @@ class Store:
             f"spark.deploy.recoveryMode FILESYSTEM\nspark.deploy.recoveryDirectory {self.path}\nspark.sparkd.stateDir {path / 'state'}\n"
         )
 
-    def hold(self, **drivers: str) -> str:
-        """Run one leader term that stores drivers with the given states, and return the cluster id."""
+    def hold(self, *others: Write, **drivers: str) -> str:
+        """Run one leader term that stores `others` and drivers with the given states, and return the cluster id."""
         counter = Counter(self.path)
         counter.prepare()
         assert counter.lock.acquire()
@@ -38,7 +38,7 @@ class Store:
         directory = RecoveryDirectory(self.path, epoch.number)
         directory.load()
         known = RecordIndex()
-        directory.append(known.encode([Write("driver", name, {"state": state}) for name, state in drivers.items()]), "r")
+        directory.append(known.encode([*others, *(Write("driver", name, {"state": state}) for name, state in drivers.items())]), "r")
         directory.end()
         counter.lock.release()
         return epoch.cluster_id
@@ -89,6 +89,17 @@ def test_only_the_named_applications_do_not_block_the_check() -> None:
     store = backup.Backup("new", 1, 0, False, "FILESYSTEM", {("application", "app"): application})
     assert backup.blockers(store, "old", ["other"]) == ["app"]
     assert backup.blockers(store, "old", ["Connect"]) == []
+
+
+@pytest.mark.parametrize(("state", "options"), [("RUNNING", ["--check"]), ("FINISHED", [])], ids=["plan", "import"])
+def test_an_ignored_application_does_not_put_a_cluster_in_service(tmp_path: Path, state: str, options: list[str]) -> None:
+    """A rollback starts from an empty store with the same cluster id, in which the workers and the Connect servers have registered."""
+    store, file = Store(tmp_path), tmp_path / "backup.json"
+    server = Write("application", "app", {"state": state, "description": {"name": "Connect"}})
+    store.hold(server, Write("worker", "worker", {"state": "ALIVE"}))
+    assert store.run("export", file) == 0
+    assert store.run("import", file, *options, "--ignore-application=other") == 1
+    assert store.run("import", file, *options, "--ignore-application=Connect") == 0
 
 
 def test_import_does_not_overwrite_an_active_cluster(tmp_path: Path, capsys: Captured) -> None:
