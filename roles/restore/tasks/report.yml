@@ -2,7 +2,7 @@
 - name: List the drivers in state UNKNOWN
   when: _restore_here
   become: true
-  become_user: "{{ 'root' if cluster_option.spark_separate_users else spark_user }}"
+  become_user: "{{ _restore_operator }}"
   ansible.builtin.command:
     argv: ["{{ cluster_sparkd }}", list, drivers, --state, UNKNOWN, --json, --patience, 20s]
   environment:

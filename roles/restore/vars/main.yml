@@ -23,7 +23,10 @@ _restore_highest_epoch: >-
 _restore_store_report: "{{ ['Backup of ' ~ __restore.cluster ~ ':'] + _restore_plan.summary + _restore_plan.outcome }}"
 _restore_worker_report: >-
   {{ dict(cluster_workers | zip(_restore_workers)) | spark_ha.standalone.restore_worker_report(_restore_plan.cluster_id) }}
+# The account that may read and kill all drivers. With separate users, spark_user sees only the work of the user `shared`.
+_restore_operator: "{{ 'root' if cluster_option.spark_separate_users else spark_user }}"
 _restore_driver_report: >-
-  {{ __restore_drivers | spark_ha.standalone.restore_driver_report(inventory_hostname, spark_user, cluster_option.restore_untouched) }}
+  {{ __restore_drivers
+     | spark_ha.standalone.restore_driver_report(inventory_hostname, _restore_operator, cluster_option.restore_untouched) }}
 
 _restore_secrets_report: "{{ __restore.secrets | spark_ha.standalone.restore_secrets_report(__backup_current, restore_from) }}"
