@@ -77,7 +77,7 @@ def run(argv: list[str]) -> int:
     before = backup_io.read(settings)
     already_restored = args.resume and restored_from(before, backup)
     outcome = ["this backup is already restored: the store is unchanged"] if already_restored else _import(settings, backup, before, args)
-    _show(backup, args.json, already_restored=already_restored, outcome=outcome)
+    _show(backup, args.json, already_restored=already_restored, outcome=outcome, ignored=args.ignore_application)
     if not args.json:
         print("\n".join(outcome))
     return 0

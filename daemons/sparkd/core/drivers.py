@@ -113,13 +113,14 @@ def kill(cluster: ClusterState, event: KillDriver, now: Now) -> None:
     driver.killed_by = driver.killed_by or shortened(f"the master, because {event.why}" if event.why else event.by)
     worker = cluster.workers.get(driver.worker_id)
     if not driver.state.queued and not (worker and worker.connected):
+        its_worker = f"its worker {driver.worker_id}".rstrip()  # A driver that was queued in a restored backup has no known worker.
         if event.give_up:
-            reason = f"marked as killed by an operator because its worker {driver.worker_id} did not respond"
+            reason = f"marked as killed by an operator because {its_worker} did not respond"
             _end(cluster, driver, DriverEvent.GIVE_UP, now, reason, reason)
-            message = f"{driver.id} is marked as killed; if its worker {driver.worker_id} reconnects, it kills any remaining process"
+            message = f"{driver.id} is marked as killed; if {its_worker} reconnects, it kills any remaining process"
         else:
             _request_kill(cluster, driver, now, event.why)
-            message += f"; its worker {driver.worker_id} is not responding and will receive the request when it reconnects"
+            message += f"; {its_worker} is not responding and will receive the request when it reconnects"
     else:
         _request_kill(cluster, driver, now, event.why)
     cluster.effect(Answer(event.token, True, message, driver.id))

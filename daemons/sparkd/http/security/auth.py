@@ -53,6 +53,9 @@ class WrongSignature(BadToken):
     """The token was not signed with the expected key."""
 
 
+_NOT_SIGNED = "its signature is wrong, so it belongs to another cluster, a replaced key or a removed user"
+
+
 @dataclass(frozen=True, slots=True)
 class Identity:
     """An authenticated client. The name is a user name or a token's `sub` claim, or "" if there is neither."""
@@ -143,7 +146,7 @@ def read_token(token: str, key: bytes) -> SignedToken:
     except ValueError:
         raise BadToken("not a signed token") from None
     if not hmac.compare_digest(given, expected):
-        raise WrongSignature("its signature is wrong")
+        raise WrongSignature(_NOT_SIGNED)
     claims = _object(parts[1])
     validity = Validity(_time(claims, "nbf", float("-inf")), _time(claims, "exp", float("inf")))
     token_id, issued = claims.get("jti"), claims.get("iat")
@@ -168,7 +171,7 @@ def read_listed(token: str, key: bytes, listed: UserList) -> SignedToken:
         return found
     user = listed.users.get(kid.removeprefix(KID_PREFIX))
     if user is None or not key:
-        raise WrongSignature("its signature is wrong")  # The response must not reveal which users exist.
+        raise WrongSignature(_NOT_SIGNED)  # The response must not reveal which users exist.
     found = read_token(token, user_key(key, user))
     identity = Identity.of(user, found.identity.credential)
     if found.identity.role is Role.VIEWER:

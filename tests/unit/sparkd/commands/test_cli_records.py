@@ -92,14 +92,16 @@ def test_only_the_named_applications_do_not_block_the_check() -> None:
 
 
 @pytest.mark.parametrize(("state", "options"), [("RUNNING", ["--check"]), ("FINISHED", [])], ids=["plan", "import"])
-def test_an_ignored_application_does_not_put_a_cluster_in_service(tmp_path: Path, state: str, options: list[str]) -> None:
+def test_an_ignored_application_does_not_put_a_cluster_in_service(tmp_path: Path, capsys: Captured, state: str, options: list[str]) -> None:
     """A rollback starts from an empty store with the same cluster id, in which the workers and the Connect servers have registered."""
     store, file = Store(tmp_path), tmp_path / "backup.json"
     server = Write("application", "app", {"state": state, "description": {"name": "Connect"}})
     store.hold(server, Write("worker", "worker", {"state": "ALIVE"}))
     assert store.run("export", file) == 0
     assert store.run("import", file, *options, "--ignore-application=other") == 1
-    assert store.run("import", file, *options, "--ignore-application=Connect") == 0
+    capsys.readouterr()
+    assert store.run("import", file, *options, "--json", "--ignore-application=Connect") == 0
+    assert json.loads(capsys.readouterr().out)["ignored"] == ["Connect"]
 
 
 def test_import_does_not_overwrite_an_active_cluster(tmp_path: Path, capsys: Captured) -> None:
