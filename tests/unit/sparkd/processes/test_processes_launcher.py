@@ -124,8 +124,8 @@ real, launcher.select.select, launcher.execute = launcher.select.select, late, l
 
 def test_a_reused_pid_and_its_children_are_not_signalled(monkeypatch):
     own, signalled = os.getpid(), []
-    kept, reused, gone, stranger, orphan = range(own + 1, own + 6)
-    scanned = {kept: (own, 1), reused: (own, 1), gone: (own, 1), stranger: (reused, 2), orphan: (gone, 1)}
+    kept, reused, gone, unrelated, orphan = range(own + 1, own + 6)
+    scanned = {kept: (own, 1), reused: (own, 1), gone: (own, 1), unrelated: (reused, 2), orphan: (gone, 1)}
     later = scanned | {reused: (1, 2), gone: (0, 0)}
     names = list(map(str, scanned))
     with monkeypatch.context() as patch:
