@@ -16,7 +16,7 @@ from .entities import OWN, UPLOADS, Application, Driver, Worker
 from .resources import Addresses, Amounts, Needs, counted, covers
 from .scheduling.scheduler import limit
 from .state import ClusterState
-from .states import ApplicationState, DriverState, WorkerState
+from .states import ApplicationState, DriverState, ExecutorState, WorkerState
 from .transitions import Step
 from .values import OR, Now, exit_status
 
@@ -218,7 +218,12 @@ def explain(cluster: ClusterState, entity_id: str, now: Now, ahead: int | None =
         )
     app = cluster.find_application(entity_id)
     if app is not None:
-        return (*_explain_application(cluster, app, now), *explain_sharing.about_application(cluster, app, now), *_history_lines(app.story))
+        return (
+            *_explain_application(cluster, app, now),
+            *_last_executor_failure(app),
+            *explain_sharing.about_application(cluster, app, now),
+            *_history_lines(app.story),
+        )
     worker = cluster.workers.get(entity_id)
     if worker is not None:
         return (*_explain_worker(cluster, worker, now), *explain_sharing.about_worker(cluster, worker), *_history_lines(worker.story))
@@ -432,6 +437,12 @@ def _explain_application(cluster: ClusterState, app: Application, now: Now) -> l
             f"{app.failures} consecutive executor(s) failed; spark.deploy.maxExecutorRetries is {cluster.policy.max_executor_retries}."
         )
     return sentences
+
+
+def _last_executor_failure(app: Application) -> list[str]:
+    """Return a sentence with the reason of the last executor failure, such as an exceeded memory limit, if there was one."""
+    failed = [ended for ended in app.ended_executors if ended.exit_code and ended.message and ended.state is not ExecutorState.KILLED]
+    return [f"Executor {ended.id} failed on {ended.worker_id}: {ended.message.rstrip('.')}." for ended in failed[-1:]]
 
 
 def _explain_worker(cluster: ClusterState, worker: Worker, now: Now) -> list[str]:

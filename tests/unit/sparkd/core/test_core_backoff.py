@@ -280,12 +280,13 @@ def test_executors_that_exceed_their_memory_limit_do_not_count_against_the_worke
 
     def over_limit(*arguments: Any, **more: Any) -> None:
         entry(*arguments, **more)
-        worker.journal[-1] = dataclasses.replace(worker.journal[-1], over_limit=True)
+        worker.journal[-1] = dataclasses.replace(worker.journal[-1], over_limit=True, message="over its memory limit")
 
     worker.entry = over_limit  # type: ignore[method-assign]
-    harness.register_app(an_app(cores=1))
+    app_id = harness.register_app(an_app(cores=1))
     assert live(harness, 31, broken={"w2"})["w2"] > 12
     assert not known(harness, "w2").set_aside
+    assert sum("failed on w2: over its memory limit." in sentence for sentence in harness.cluster.explain(app_id)) == 1
 
 
 def separate(count: int) -> CoreHarness:
