@@ -129,10 +129,13 @@ def measure_unchanged(earlier: Path | None, sizes: list[int]) -> None:
 
 
 def measure_inventory(scratch: Path) -> None:
+    """Measure generated hosts with the example inventory's variables. Their addresses are reserved for benchmarks, and never contacted."""
     per_host_ms = None
     for hosts in (100, 1000):
-        inventory = scratch / f"hosts-{hosts}.yml"
-        inventory.write_text(yaml.safe_dump(groups({f"node{number}.example.invalid": {} for number in range(hosts)}), sort_keys=False))
+        inventory = scratch / f"hosts-{hosts}"
+        shutil.copytree(ROOT / "inventory/example/group_vars", inventory / "group_vars")
+        addresses = {f"node{number}": {"ansible_host": f"198.18.{number // 250}.{number % 250 + 1}"} for number in range(hosts)}
+        (inventory / "hosts.yml").write_text(yaml.safe_dump(groups(addresses), sort_keys=False))
         cpu_ms = 1000 * play(ROOT, HERE / "inventory.yml", inventory).cpu_s / hosts
         row(f"validation and topology of {hosts} generated hosts: CPU ms per host", cpu_ms, per_host_ms, "at 100 hosts")
         per_host_ms = cpu_ms
