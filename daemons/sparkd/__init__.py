@@ -20,6 +20,6 @@ worker        the worker daemon
 
 from . import aliases
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 
 aliases.install()
