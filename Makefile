@@ -153,7 +153,7 @@ differential: tools ## Compare Apache's Master with sparkd's core on 1,000 rando
 	@$(stage) "Differential test-" env SPARKD_DIFFERENTIAL=1000 pytest -q tests/integration/sparkd/test_differential.py
 
 .PHONY: bench
-bench: tools ## Measure failover, recovery and throughput of sparkd and Apache's daemons (over 25 minutes)
+bench: tools ## Measure failover, recovery and throughput of sparkd and Apache's daemons (about an hour)
 	@$(stage) "Bench-" python tests/bench/failover $(BENCH)
 
 .PHONY: bench-deploy
