@@ -22,7 +22,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import ConnectionDropped
+from kazoo.exceptions import ConnectionDropped, SessionExpiredError
 from kazoo.handlers.threading import SequentialThreadingHandler
 from kazoo.protocol.connection import ConnectionHandler
 from kazoo.protocol.serialization import Connect, GetData, MultiHeader, read_buffer, stat_struct
@@ -187,10 +187,15 @@ class _Connection(ConnectionHandler):  # type: ignore[misc]
 
         Responses can arrive out of order after a session has moved to another server. The old server then sends no response to a write,
         but still answers the next request.
+
+        Also start a new session if the server rejects a request because the session has expired. If a session is closed during a
+        reconnection, the server keeps the connection open and answers reads, so stock kazoo would use the dead session forever.
         """
         pending = self.client._pending
         if not pending or pending[0][2] != header.xid:
             raise ConnectionDropped("received a response out of order")
+        if header.err == SessionExpiredError.code:
+            raise SessionExpiredError
         return super()._read_response(header, buffer, offset)
 
     def avoid(self, host: str) -> bool:

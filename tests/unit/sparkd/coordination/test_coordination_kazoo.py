@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 import pytest
 from kazoo.client import KazooClient
-from kazoo.exceptions import ConnectionLoss
+from kazoo.exceptions import ConnectionLoss, SessionExpiredError
 from kazoo.protocol.connection import ConnectionHandler
 
 from sparkd.coordination.zookeeper import client as bridge
@@ -178,6 +178,31 @@ def test_an_out_of_order_response_drops_the_connection_but_keeps_the_session(spe
             time.sleep(0.01)
         assert speaking.sessions == [0, 0x1234]
         assert not client.connection.connection_stopped.is_set()
+    finally:
+        client.connection.drop()
+        threading.Thread(target=client.stop, daemon=True).start()
+
+
+def test_a_request_rejected_as_expired_ends_the_session(speaking: Server) -> None:
+    """The server keeps the connection open, as it does when the session was closed during the handshake."""
+    client = Client(speaking.endpoint, 40.0)
+    states: list[str] = []
+    try:
+        assert client.start().wait(10)
+        client.kazoo.add_listener(states.append)
+        write = client.kazoo.set_async("/a", b"")
+        end = time.monotonic() + 10
+        while not client.kazoo._pending:
+            assert time.monotonic() < end
+            time.sleep(0.01)
+        speaking.held[0].sendall(struct.pack("!iiqi", 16, 1, 1, SessionExpiredError.code))
+        with pytest.raises(SessionExpiredError):
+            write.get(timeout=10)
+        while len(states) < 2:
+            assert time.monotonic() < end, states
+            time.sleep(0.01)
+        assert states == ["LOST", "CONNECTED"]
+        assert speaking.sessions == [0, 0]
     finally:
         client.connection.drop()
         threading.Thread(target=client.stop, daemon=True).start()
