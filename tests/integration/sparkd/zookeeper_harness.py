@@ -8,6 +8,7 @@ import itertools
 from collections.abc import Sequence
 from typing import Any
 
+from async_polling import until
 from coordination_suite import EngineHarness, Master
 from ensemble import Ensemble
 from kazoo.client import KazooClient
@@ -117,12 +118,21 @@ class ZookeeperHarness(EngineHarness):
         return bridge
 
     async def expire(self, master: Master) -> None:
-        """Open the session a second time and close it there, as kazoo's own harness does."""
-        client_id = self.bridge(master).client.kazoo.client_id
-        other = KazooClient(self.ensemble.connect, timeout=self.session_s, client_id=client_id)
-        await asyncio.to_thread(other.start, 30)
-        await asyncio.to_thread(other.stop)
-        other.close()
+        """Open the session a second time and close it there, until ZooKeeper has removed the session's latch.
+
+        One attempt can fail: the master may reconnect and take the session back, and kazoo does not close a session while disconnected.
+        """
+        client_id = await until(lambda: self.bridge(master).client.kazoo.client_id, f"{master.name} is connected")
+        latch = self.engine(master)._latch
+        for _ in range(20):
+            other = KazooClient(self.ensemble.connect, timeout=self.session_s, client_id=client_id)
+            await asyncio.to_thread(other.start_async().wait, 30)  # `start` would raise if the master has already reconnected.
+            await asyncio.to_thread(other.stop)
+            other.close()
+            await self.catch_up()
+            if not await asyncio.to_thread(self.admin.exists, latch):
+                return
+        raise AssertionError(f"the test could not close the ZooKeeper session of {master.name}")
 
     async def drop_connection(self, master: Master) -> None:
         self.bridge(master).drop("test")
