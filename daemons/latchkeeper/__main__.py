@@ -87,7 +87,7 @@ def status(settings: config.Config, as_json: bool) -> int:
     if as_json:
         latches = [{"name": latch.name, "owner": latch.owner, "czxid": latch.czxid} for latch in line]
         report = {"mode": settings.recovery_mode, "verdict": verdict, "place": place, "latches": latches, "problem": problem}
-        print(json.dumps({**report, "record": asdict(held) if held else None}, indent=1))
+        print(json.dumps({**report, "masters": len(settings.masters), "record": asdict(held) if held else None}, indent=1))
         return 0
     print(f"recovery mode  {settings.recovery_mode}")
     print(f"recorded       {verdict}" + (f", pid {held.pid}, session {held.session:#x}, since {held.recorded_at}" if held else ""))

@@ -256,10 +256,15 @@ def request(endpoint: str, path: str, timeout_s: float, limit: int, context: ssl
         connection.close()
 
 
-def fetch(endpoint: str, path: str = "/json/", timeout_s: float = 2.0, limit: int = PAGE_LIMIT, send_token: bool = True) -> bytes:
-    """Return the body of ``path`` at ``host:port``, using this host's credentials if it has any. Raises PageError."""
+def get(endpoint: str, path: str, timeout_s: float, limit: int = PAGE_LIMIT, send_token: bool = True) -> Response:
+    """Return the response for ``path`` at ``host:port``, using this host's credentials if it has any. Raises PageError."""
     context = _client_context()
-    response = request(endpoint, path, timeout_s, limit, context, _token() if context and send_token else "")
+    return request(endpoint, path, timeout_s, limit, context, _token() if context and send_token else "")
+
+
+def fetch(endpoint: str, path: str = "/json/", timeout_s: float = 2.0, limit: int = PAGE_LIMIT, send_token: bool = True) -> bytes:
+    """Like `get`, but return the body, and raise PageError unless the status is 200."""
+    response = get(endpoint, path, timeout_s, limit, send_token)
     if response.status != http.client.OK:
         rejected = response.encrypted and response.status in (http.client.UNAUTHORIZED, http.client.FORBIDDEN)
         hint = f": the daemon does not accept the credentials in {ACCESS_DIR}; run site.yml to replace them" if rejected else ""

@@ -71,7 +71,7 @@ def load(path: str) -> Record | None:
 
 
 def save(path: str, record: Record) -> None:
-    """Store the record atomically, readable by user and group. Raises OSError."""
+    """Store the record atomically. Raises OSError."""
     target = Path(path)
     handle, name = tempfile.mkstemp(dir=target.parent, prefix=".master-")
     try:
@@ -79,7 +79,7 @@ def save(path: str, record: Record) -> None:
             file.write(dump(record))
             file.flush()
             os.fsync(file.fileno())
-        Path(name).chmod(0o640)
+        Path(name).chmod(0o644)  # The record has no secret, and status.yml reads it without root.
         Path(name).replace(target)
     except BaseException:
         Path(name).unlink(missing_ok=True)

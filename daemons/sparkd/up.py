@@ -1,6 +1,6 @@
 """A complete cluster on loopback for trials, tests and benchmarks. ZooKeeper, masters and workers are real processes and need no root.
 
-    with LocalCluster(tmp_path, masters=2, workers=2, zookeeper=3) as cluster:   # Waits for a leader and all workers.
+    with LocalCluster(tmp_path, masters=2, workers=2, zookeeper=3) as cluster:   # Waits for all masters and workers.
         driver = cluster.submit("sleep", "60", supervise=True)
         cluster.kill(cluster.leader())      # The master is killed, fenced and restarted, as under systemd.
         cluster.wait_alive()
@@ -286,7 +286,7 @@ class LocalCluster:
         self.fences.append((done.stdout or done.stderr).strip())
 
     def start(self, timeout_s: float = START_TIMEOUT_S) -> None:
-        """Start all stopped processes, and wait until a leader is ALIVE and all workers have registered.
+        """Start all stopped processes, and wait until a leader is ALIVE, all workers have registered and all standbys can take over.
 
         Raises UpError, or MissingDependency if Java or ZooKeeper is not installed.
         """
@@ -302,6 +302,7 @@ class LocalCluster:
             self.wait_quorum(end - time.monotonic())
         self._report("waiting for a leader and the workers")
         self.wait_alive(end - time.monotonic())
+        self.wait_standbys(end - time.monotonic())
 
     def child(self, name: str) -> Child:
         """Return a process by name. Raises KeyError."""
@@ -407,10 +408,13 @@ class LocalCluster:
 
     def ask(self, master: Master, path: str, timeout_s: float = 1.0) -> Answer | None:
         """Send a GET request to a master's REST port. Return None if the master does not respond."""
+        return self._get(master.rest, path, timeout_s)
+
+    def _get(self, port: int, path: str, timeout_s: float) -> Answer | None:
         import http.client
 
         try:
-            return request((HOST, master.rest), "GET", path, headers=self._token.header(), timeout_s=timeout_s, tls=self._https)
+            return request((HOST, port), "GET", path, headers=self._token.header(), timeout_s=timeout_s, tls=self._https)
         except (OSError, http.client.HTTPException, ValueError):
             return None
 
@@ -422,8 +426,17 @@ class LocalCluster:
         return found[0]
 
     def standbys(self) -> list[str]:
-        """Return the names of the masters that report STANDBY."""
-        return [name for name, status in self.statuses().items() if status == "STANDBY"]
+        """Return the names of the standbys that can take over. A master already reports STANDBY before it has joined the election."""
+        answers = {master.name: self._get(master.web, "/readyz", 1.0) for master in self.ports.masters}
+        return [name for name, answer in answers.items() if answer and answer.status == 200 and answer.body["status"] == "STANDBY"]
+
+    def wait_standbys(self, timeout_s: float = 30.0) -> list[str]:
+        """Wait until all masters except the leader can take over, and return their names. Raises UpError."""
+        wanted, ready = self.shape.masters - 1, []
+        for _ in self._polled(timeout_s):
+            if len(ready := self.standbys()) == wanted:
+                return ready
+        raise UpError(f"{len(ready)} of {wanted} standbys can take over after {timeout_s:.0f} s; see the logs in {self.directory}")
 
     def _polled(self, timeout_s: float, every_s: float = 0.05) -> Iterator[None]:
         end = time.monotonic() + timeout_s

@@ -93,7 +93,7 @@ MASTER = Service(
         Port("spark_master_webui_port", "the master's web UI", "browsers, health checks and Prometheus"),
         Port("spark_rest_port", "the REST server", "REST clients with a token", enabled_by="spark_rest_enabled"),
     ),
-    health=_check("master", "spark_master_webui_port"),
+    health=lambda get: _check("master", "spark_master_webui_port")(get) | {"latchkeeper": get("cluster_latchkeeper_command")},
     stop_order=50,
     elected=True,
     conf_files={"latchkeeper.json": "the variables of the spark_master role"},

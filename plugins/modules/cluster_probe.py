@@ -20,6 +20,11 @@ options:
     description: Web UI port of the master, or 0 if the host has no master.
     type: int
     default: 0
+  latchkeeper:
+    description: Command of the host's latchkeeper, which reports whether an Apache standby has a latch.
+    type: list
+    elements: str
+    default: []
   worker_port:
     description: Web UI port of the worker, or 0 if the host has no worker.
     type: int
@@ -107,7 +112,7 @@ import os
 import re
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict
 from pathlib import Path
@@ -117,6 +122,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe as connect_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import fourletter, pages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services import standby
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import is_outdated
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind
@@ -127,7 +133,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.rules i
 UNIT_PROPERTIES = ("Id", "LoadState", "ActiveState", "SubState", "UnitFileState", "NRestarts", "Result", "MainPID", "StatusText")
 
 
-def ask_master(address: str, port: int, timeout_s: float, scheme: str = "http") -> dict[str, Any]:
+def ask_master(address: str, port: int, timeout_s: float, scheme: str = "http", latchkeeper: Sequence[str] = ()) -> dict[str, Any]:
     """Return the master's state, or the error of the query."""
     endpoint = pages.join_endpoint(address, port)
     result: dict[str, Any] = {"web_url": f"{scheme}://{endpoint}", "error": None}
@@ -138,6 +144,7 @@ def ask_master(address: str, port: int, timeout_s: float, scheme: str = "http") 
     return {
         **result,
         "status": page.status,
+        "not_ready": standby.problem(endpoint, timeout_s, latchkeeper) if page.status == "STANDBY" else "",
         "url": page.url,
         "workers": [asdict(worker) for worker in page.workers],
         "apps": [asdict(app) for app in page.active_apps],
@@ -276,6 +283,7 @@ def main() -> None:
         argument_spec={
             "address": {"type": "str", "required": True},
             "master_port": {"type": "int", "default": 0},
+            "latchkeeper": {"type": "list", "elements": "str", "default": []},
             "worker_port": {"type": "int", "default": 0},
             "zookeeper_port": {"type": "int", "default": 0},
             "connect": {"type": "dict", "default": {}},
@@ -303,7 +311,9 @@ def main() -> None:
     with ThreadPoolExecutor(max_workers=8 + len(external)) as pool:
         network = pool.submit(network_probe.probe, address, [peer for peer in want["peers"] if peer], timeout_s)
         units = pool.submit(ask_units, want["units"], timeout_s)
-        master = pool.submit(ask_master, address, want["master_port"], timeout_s, scheme) if want["master_port"] else None
+        master = (
+            pool.submit(ask_master, address, want["master_port"], timeout_s, scheme, want["latchkeeper"]) if want["master_port"] else None
+        )
         backup = pool.submit(ask_last_backup, address, want["master_port"], timeout_s) if want["master_port"] else None
         worker = pool.submit(ask_worker, address, want["worker_port"], timeout_s, scheme) if want["worker_port"] else None
         zookeeper = pool.submit(ask_zookeeper, address, want["zookeeper_port"], timeout_s) if want["zookeeper_port"] else None

@@ -144,6 +144,11 @@ options:
           - File in which the latchkeeper (the failover helper of an Apache master) records the master's ZooKeeper session.
           - The health check requires that the record belongs to the running master process.
         type: path
+      latchkeeper:
+        description: Command of the host's latchkeeper. If it is given, an Apache standby counts only while it has a latch.
+        type: list
+        elements: str
+        default: []
       running_config:
         description: The zoo.cfg that a ZooKeeper server was started with. If it exists, its client address and port take precedence.
         type: path

@@ -15,7 +15,9 @@ import pytest
 from ensemble import Ensemble
 from masters import Masters, Watch, find_spark
 from missing import missing
+from polling import until
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import master_health
 from latchkeeper import rules, zk
 
 #: The session timeout is long, so that a quick failover proves that the fence worked.
@@ -160,3 +162,20 @@ def test_guard_and_status(cluster: tuple[Ensemble, Masters]) -> None:
     assert report["verdict"] == "process alive"
     assert report["place"] == 1
     assert len(report["latches"]) == 2
+
+
+def test_a_standby_is_healthy_only_with_a_latch(cluster: tuple[Ensemble, Masters]) -> None:
+    ensemble, masters = cluster
+    leader, standby = masters.roles()
+
+    def healthy() -> list[bool]:
+        """Return the standby's health as its own host and as the leader's host report it."""
+        prefix = ["env", f"PYTHONPATH={leader.environment()['PYTHONPATH']}"]
+        return [master_health(standby.page, [*prefix, *host.command()], host is standby).healthy for host in (standby, leader)]
+
+    until(lambda: healthy() == [True, True], 60)
+    with zk.Election(ensemble.connect, "/spark", timeout_s=10) as line:
+        for latch in latches(ensemble)[1:]:
+            line.delete(latch)
+    assert (standby.status(), healthy()) == ("STANDBY", [False, False])
+    standby.kill()

@@ -66,13 +66,13 @@ def test_this_process() -> None:
         assert proc.sockets_of(os.getpid(), [1]) == []
 
 
-def test_the_record_is_replaced_atomically_with_mode_0640(tmp_path: Path) -> None:
+def test_the_record_is_replaced_atomically_and_is_readable_without_root(tmp_path: Path) -> None:
     path = tmp_path / "master.json"
     assert record.load(str(path)) is None
     record.save(str(path), RECORD)
     record.save(str(path), replace(RECORD, session=-5))
     assert record.load(str(path)) == replace(RECORD, session=-5)
-    assert stat.S_IMODE(path.stat().st_mode) == 0o640
+    assert stat.S_IMODE(path.stat().st_mode) == 0o644
     assert list(tmp_path.iterdir()) == [path]
 
 

@@ -260,3 +260,21 @@ def test_hosts_that_left_a_group_or_run_other_daemons_join_temporary_groups() ->
     survey["w"] = units(probes.WORKER, daemons="apache")
     assert probes.extra_groups(survey, groups, "sparkd") == {"m": ["former_spark_workers", "switching_daemons"], "w": ["switching_daemons"]}
     assert probes.daemon_switch(survey, "sparkd") == {"needed": True, "guarded": False, "other": "apache"}
+
+
+@pytest.mark.parametrize(
+    ("changed", "local", "ready"),
+    [
+        ({}, True, True),
+        ({"latches": [1]}, False, False),
+        ({"place": None}, True, False),
+        ({"place": None}, False, True),
+        ({"verdict": "dead"}, True, False),  # The latch belongs to the previous process.
+        ({"place": None, "record": None}, True, True),  # Fencing is off.
+        ({"place": None, "masters": 2}, True, True),  # The record is outdated, but every master has a latch.
+        ({"latches": [], "mode": "FILESYSTEM"}, True, True),
+    ],
+)
+def test_an_apache_standby_needs_a_latch(changed: dict, local: bool, ready: bool) -> None:
+    election = {"mode": "ZOOKEEPER", "masters": 3, "latches": [1, 2], "record": {"pid": 9}, "verdict": "process alive", "place": 2}
+    assert (safety.latch_problem(election | {"problem": ""} | changed, local) == "") == ready

@@ -69,6 +69,12 @@ def test_healthy() -> None:
     assert result["ensemble"]["quorum"] and result["ensemble"]["leader"] == "b"
 
 
+def test_a_standby_that_cannot_take_over_is_not_counted() -> None:
+    result = report({"b": {"master": master("STANDBY") | {"not_ready": "no latch"}}})
+    assert (codes(result), result["standbys"], result["healthy"]) == (["standby_not_ready"], [], False)
+    assert [role["state"] for role in result["hosts"][1]["roles"] if role["role"] == "master"] == ["STANDBY"]
+
+
 @pytest.mark.parametrize("wording", ["not accepting requests", "takes no requests"], ids=["current", "older release"])
 def test_a_master_that_cannot_write_reports_the_store_error(wording: str) -> None:
     units = {"spark-master.service": {"load": "loaded", "active": "active", "says": f"RECOVERING, {wording}: No space left on device"}}

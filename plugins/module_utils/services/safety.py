@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from typing import Any
 
 OVERRIDE = "To proceed and accept the outage, add -e service_accept_outage=true."
 VOTING = ("leader", "follower")
 LEADING = ("ALIVE", "RECOVERING", "COMPLETING_RECOVERY")
+NOT_READY = "STANDBY, but cannot take over"
 
 
 def zookeeper_outage(host: str, peers: Mapping[str, str]) -> str:
@@ -29,17 +31,33 @@ def zookeeper_outage(host: str, peers: Mapping[str, str]) -> str:
 def master_outage(host: str, status: str, peers: Mapping[str, str], quorum: bool) -> str:
     """Return why stopping the master on host would leave no working master, or "" if the stop is safe.
 
-    peers: every other master -> its status, or the error of the query. quorum: whether ZooKeeper can run an election.
+    peers: every other master -> its status, NOT_READY with the reason, or the error of the query.
+    quorum: whether ZooKeeper can run an election.
     """
     if not peers or "ALIVE" in peers.values():
         return ""
-    if "STANDBY" not in peers.values():
-        return f"Stopping the master on {host} would leave no working master. {_repair(peers)} {OVERRIDE}"
-    if status in LEADING and not quorum:
+    if status in LEADING and not quorum and any(state.startswith("STANDBY") for state in peers.values()):
         return (
             f"No standby can take over from the master on {host}, because no ZooKeeper server reports a quorum. "
             f"Repair the ensemble and run the playbook again. {OVERRIDE}"
         )
+    if "STANDBY" not in peers.values():
+        return f"Stopping the master on {host} would leave no working master. {_repair(peers)} {OVERRIDE}"
+    return ""
+
+
+def latch_problem(election: Mapping[str, Any], local: bool) -> str:
+    """Return why an Apache standby is not in the election, or "". election: the output of `latchkeeper status --json`.
+
+    A latch does not name its master, and a host records only the latch of its `local` master. Other standbys are therefore only counted.
+    """
+    if election["mode"] != "ZOOKEEPER":
+        return ""
+    latches = len(election["latches"])
+    some_missing = latches < election.get("masters", 0)
+    own_missing = local and election["record"] and not (election["verdict"] == "process alive" and election["place"])
+    if latches < 2 or (some_missing and own_missing):
+        return str(election["problem"] or "the master has no latch in ZooKeeper")
     return ""
 
 

@@ -19,7 +19,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import fourletter, pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import record as ownership
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.claims import UNIT_DIRECTORY
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services import journal, safety
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services import journal, safety, standby
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line, moved, recovery_mode
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import Start
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import (
@@ -59,6 +59,7 @@ OPTIONS: dict[str, Any] = {
             "port": {"type": "int", "required": True},
             "masters": {"type": "list", "elements": "str", "default": []},
             "record": {"type": "path"},
+            "latchkeeper": {"type": "list", "elements": "str", "default": []},
             "running_config": {"type": "path"},
             "ca_file": {"type": "str", "default": ""},
             "token_file": {"type": "str", "default": "", "no_log": False},
@@ -112,12 +113,14 @@ def zookeeper_health(endpoint: str) -> Health:
     return Health(True, f"mode {server.mode}", responding=True, leader=server.mode in ("leader", "standalone"), status=server.mode)
 
 
-def master_health(endpoint: str) -> Health:
-    """Query a master. A recovering master is not healthy yet."""
+def master_health(endpoint: str, latchkeeper: Sequence[str] = (), local: bool = True) -> Health:
+    """Query a master, which is healthy if it is ALIVE or can take over. See `standby.problem` for the arguments."""
     try:
         page = pages.read_master(endpoint, QUERY_TIMEOUT_S)
     except pages.PageError as error:
         return Health(False, str(error))
+    if page.status == "STANDBY" and (problem := standby.problem(endpoint, QUERY_TIMEOUT_S, latchkeeper, local)):
+        return Health(False, f"{safety.NOT_READY}: {problem}", responding=True, status=page.status)
     return Health(
         page.status in ("ALIVE", "STANDBY"),
         f"status {page.status}",
@@ -137,7 +140,7 @@ def query_all(query: Callable[[str], Health], members: Mapping[str, Sequence[str
         for endpoint in endpoints:
             found = query(endpoint)
             if found.responding:
-                return found.status or found.text
+                return found.text if found.text.startswith(safety.NOT_READY) else found.status or found.text
             errors.append(found.text)
         return errors[0]
 
@@ -152,6 +155,7 @@ class Service:
         self.options = options
         self.unit: str = options["unit"]
         self.check: Mapping[str, Any] = options["health"] or {}
+        self.latchkeeper: Sequence[str] = self.check.get("latchkeeper") or ()
         self.forecast = forecast
         self.timeout = timeout
         self.stale_by_forecast = False
@@ -294,7 +298,7 @@ class Service:
         return Health(True, f"port {port} accepts connections", responding=True)
 
     def _master_health(self, unit: Unit) -> Health:
-        found, record = master_health(self.endpoint()), self.check["record"]
+        found, record = master_health(self.endpoint(), self.latchkeeper), self.check["record"]
         if found.healthy and record and _recorded_pid(record) != unit.main_pid:
             found.healthy = False
             found.text += (
@@ -379,12 +383,13 @@ class Service:
                 own = zookeeper_health(self.endpoint())
                 reason = safety.zookeeper_outage(cluster["host"], query_all(zookeeper_health, peers))
             else:
-                own = master_health(self.endpoint())
+                own = master_health(self.endpoint(), self.latchkeeper)
                 # Assume a quorum if any ZooKeeper server reports a mode such as "follower", which a server does only within a quorum.
                 # Counting servers would not work, because the size of an external ensemble is unknown.
                 modes = query_all(zookeeper_health, cluster["zookeeper"]).values()
                 quorum = not modes or any(mode in (*safety.VOTING, "standalone", "observer", "unknown") for mode in modes)
-                reason = safety.master_outage(cluster["host"], own.status, query_all(master_health, peers), quorum)
+                states = query_all(lambda endpoint: master_health(endpoint, self.latchkeeper, local=False), peers)
+                reason = safety.master_outage(cluster["host"], own.status, states, quorum)
             waited = time.monotonic() - started
             if not reason or (repair and not own.healthy and waited >= min(timeout, ELECTION_S)):
                 return ""

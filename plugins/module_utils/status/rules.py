@@ -1,6 +1,6 @@
 """Evaluate cluster health from each host's probe of its own services. No I/O.
 
-A cluster is healthy if exactly one master is ALIVE, all other masters are STANDBY, the leader lists every worker of the inventory as
+A cluster is healthy if exactly one master is ALIVE, all other masters can take over, the leader lists every worker of the inventory as
 ALIVE or drained, and every ZooKeeper server is serving with all followers in sync. Names must resolve correctly, ports must be reachable
 from other hosts, and no host may have failed verification. Each deviation is reported as a problem with a code, a message and a fix.
 A secure cluster must also have valid certificates and reject clients without credentials.
@@ -156,7 +156,7 @@ def judge(cluster: Cluster, inventory: Sequence[Host], now_s: float = 0.0) -> di
     _check_unfinished(probes, found)
     found.warnings += last_backup.warnings(probes.values(), now_s)
     page = _part(leader, "master") if leader else {}
-    standbys = [host.name for host in masters if _part(host, "master").get("status") == "STANDBY"]
+    standbys = [host.name for host in masters if (own := _part(host, "master")).get("status") == "STANDBY" and not own.get("not_ready")]
     login = _login(cluster, [leader] if leader else masters)
     proxy_url = page.get("web_url", "") if cluster.secure else None
     report: dict[str, Any] = {
@@ -298,6 +298,14 @@ def _check_masters(cluster: Cluster, masters: Sequence[Host], complete: bool, fo
                 host.name,
                 f"the master on {host.name} does not respond ({_unit(host, 'spark-master.service')}){_access_error(page)}",
                 _start(host, "spark-master"),
+            )
+        elif page.get("not_ready") and (alive or not complete):  # Otherwise the problem no_leader reports the same cause.
+            found.problem(
+                "standby_not_ready",
+                host.name,
+                f"the standby on {host.name} cannot take over: {page['not_ready']}",
+                f"check that {host.name} can reach {'ZooKeeper' if cluster.recovery_mode == 'ZOOKEEPER' else 'the recovery directory'}; "
+                f"check the log: {_log(host, 'spark-master')}",
             )
         elif page["status"] not in ("ALIVE", "STANDBY"):
             match = STORE_ERROR.search(str(_units(host).get("spark-master.service", {}).get("says", "")))

@@ -8,7 +8,7 @@ argument_specs:
       - Stops and removes the master on a host that is no longer in the group.
     options: &options
       spark_master_start_timeout_s:
-        description: Seconds to wait for a started master to become ALIVE or STANDBY.
+        description: Seconds to wait for a started master to become ALIVE or join the election as a standby.
         type: float
         default: 180
       spark_master_stop_timeout_s:

@@ -37,8 +37,6 @@ _spark_master_latchkeeper_watched:
   - "{{ _spark_master_latchkeeper_unit_file }}"
   - "{{ _spark_master_latchkeeper_config }}"
   - "{{ cluster_tools_dir }}/.artifact.sha256"
-_spark_master_latchkeeper_command:
-  ["{{ cluster_python }}", -I, "{{ cluster_tools_dir }}/bin/latchkeeper", --config, "{{ _spark_master_latchkeeper_config }}"]
 _spark_master_record: "/run/{{ _spark_master_latchkeeper_name }}/master.json"
 # The configuration of the latchkeeper, the failover helper of Apache's masters. Only this configuration lists all masters, so adding a
 # master does not restart the existing masters.
@@ -72,7 +70,8 @@ _spark_master_apache_files:
   - path: "{{ _spark_master_latchkeeper_config }}"
     content: "{{ lookup('ansible.builtin.template', cluster_templates ~ '/latchkeeper.json.j2') }}"
     group: "{{ spark_group }}"
-    mode: "0640"
+    # The file has no secret, and status.yml reads it without root.
+    mode: "0644"
 _spark_master_latchkeeper_files:
   - path: "{{ _spark_master_latchkeeper_unit_file }}"
     content: "{{ lookup('ansible.builtin.template', cluster_templates ~ '/systemd/spark-latchkeeper.service.j2') }}"

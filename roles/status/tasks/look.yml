@@ -3,6 +3,7 @@
   cluster_probe:
     address: "{{ cluster_address }}"
     master_port: "{{ cluster_option.spark_master_webui_port if cluster_is_master else 0 }}"
+    latchkeeper: "{{ cluster_latchkeeper_command }}"
     worker_port: "{{ cluster_option.spark_worker_webui_port if cluster_is_worker else 0 }}"
     zookeeper_port: "{{ cluster_option.zookeeper_client_port if cluster_is_zookeeper else 0 }}"
     connect: "{{ cluster_connect_check if cluster_is_connect else {} }}"

@@ -150,7 +150,7 @@ def rest(cluster: LocalCluster) -> None:
     if cluster.zookeeper:
         cluster.wait_quorum(60)
     cluster.wait_alive(60)
-    until(lambda: set(cluster.statuses().values()) <= {"ALIVE", "STANDBY"}, 30)
+    cluster.wait_standbys(60)
     client = cluster.client()
     busy = [row["id"] for row in client.drivers() if row["state"] not in ("FINISHED", "FAILED", "KILLED", "ERROR")]
     for driver in busy:

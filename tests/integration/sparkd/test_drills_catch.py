@@ -15,7 +15,6 @@ from typing import Any
 import pytest
 from cluster_helpers import leading, standing_by
 from drill_harness import SESSION_S, Plantable, Recorder, evaluated, failed, planned
-from polling import until
 from pyspark_apps import spark_home
 
 #: Maximum seconds without a leader when the fence works. Without a fence, a standby must wait for the lease to expire. The lease is
@@ -36,7 +35,7 @@ def cluster(zookeeper_jars: Path, tmp_path_factory: pytest.TempPathFactory) -> I
 def settled(cluster: Plantable) -> None:
     """Wait until there is one leader and all other masters are standbys."""
     cluster.wait_alive()
-    until(lambda: sorted(cluster.statuses().values()) == ["ALIVE", *["STANDBY"] * (cluster.shape.masters - 1)], 30)
+    cluster.wait_standbys()
 
 
 def failed_checks(recorder: Recorder, plan: dict[str, Any], **subject: float) -> dict[str, str]:

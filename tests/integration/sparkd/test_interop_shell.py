@@ -44,7 +44,7 @@ def test_a_session_outlives_its_masters_killed_in_turn(home: Path, cluster: Loca
             killed.append(kill_leader(cluster))
             assert session.answer() == (app, executors), session.output()
             assert session.ask() == (app, executors), session.output()
-            until(lambda: cluster.statuses()[killed[-1]] == "STANDBY", 30, lambda: str(cluster.statuses()))
+            until(lambda: killed[-1] in cluster.standbys(), 30, lambda: str(cluster.statuses()))
             cluster.wait_alive(workers=1)
         assert session.quit() == 0, session.output()
         until(lambda: state(cluster, app) == "FINISHED", 30, lambda: state(cluster, app))

@@ -15,9 +15,11 @@ from ..responses import address_json, epoch_json, json_response
 
 
 def is_ready(daemon: MasterInterface) -> bool:
-    """Return whether a master is the leader, or a standby that is connected to the election."""
-    status = daemon.status()
-    return status is MasterStatus.ALIVE or (status is MasterStatus.STANDBY and daemon.coordination().get("connected") is True)
+    """Return whether a master is the leader, or a standby that can take over."""
+    status, election = daemon.status(), daemon.coordination()
+    # A master connects to ZooKeeper before it creates its latch.
+    joined = election.get("connected") is True and (election.get("engine") != "ZOOKEEPER" or bool(election.get("latch")))
+    return status is MasterStatus.ALIVE or (status is MasterStatus.STANDBY and joined)
 
 
 def add_master_health(app: web.Application, daemon: MasterInterface) -> None:

@@ -167,6 +167,8 @@ cluster_place_secret: "{{ cluster_master_secrets_dir }}/place.secret"
 
 # The project's own tools on the hosts.
 cluster_tools_dir: /usr/local/lib/spark-ha
+cluster_latchkeeper_command:
+  ["{{ cluster_python }}", -I, "{{ cluster_tools_dir }}/bin/latchkeeper", --config, "{{ spark_conf_dir }}/latchkeeper.json"]
 
 cluster_distribution: "{{ ansible_facts['distribution'] }}-{{ ansible_facts['distribution_major_version'] }}"
 

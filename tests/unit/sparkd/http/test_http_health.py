@@ -35,6 +35,14 @@ async def test_codes(status: MasterStatus, connected: bool, codes: tuple[int, ..
         assert {reply.body for reply in heads} == {b""}
 
 
+@pytest.mark.parametrize(("latch", "code"), [("", 503), ("/spark/election/latch-0000000001", 200)])
+async def test_a_connected_standby_is_ready_only_with_a_latch(latch: str, code: int) -> None:
+    daemon = FakeMaster(reported_status=MasterStatus.STANDBY)
+    daemon.coordination = lambda: {"engine": "ZOOKEEPER", "connected": True, "latch": latch}
+    async with serving(daemon) as client:
+        assert [(await client.web(page)).status for page in ("/readyz", "/standby")] == [code, 200]
+
+
 async def test_status_is_read_for_every_request() -> None:
     daemon = FakeMaster()
     async with serving(daemon) as client:

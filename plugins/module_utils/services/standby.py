@@ -1,0 +1,38 @@
+"""Check whether a master that reports STANDBY can take over. A master also reports STANDBY while it is outside the election."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from collections.abc import Sequence
+from http import HTTPStatus
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import pages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.safety import latch_problem
+
+#: The latchkeeper's own ZooKeeper timeouts are much shorter than this limit.
+LATCHKEEPER_TIMEOUT_S = 30.0
+
+
+def problem(endpoint: str, timeout_s: float, latchkeeper: Sequence[str] = (), local: bool = True) -> str:
+    """Return why the standby with this web UI endpoint cannot take over, or "" if it can.
+
+    latchkeeper: the command of this host's latchkeeper, which lists the latches of Apache masters. local: the standby runs on this host.
+    """
+    try:
+        response = pages.get(endpoint, "/readyz", timeout_s, send_token=False)
+    except pages.PageError as error:
+        return str(error)
+    if response.status == HTTPStatus.SERVICE_UNAVAILABLE:
+        return f"{response.url} reports that the master is not in the election"
+    # Only sparkd responds with JSON, because an Apache master has no such route.
+    if response.body.startswith(b"{") or not latchkeeper:
+        return ""
+    try:
+        done = subprocess.run([*latchkeeper, "status", "--json"], capture_output=True, timeout=LATCHKEEPER_TIMEOUT_S, check=False)
+        return latch_problem(json.loads(done.stdout), local)
+    except subprocess.TimeoutExpired:
+        return f"the latchkeeper did not list the latches within {LATCHKEEPER_TIMEOUT_S:g} s"
+    except (OSError, ValueError):
+        # The latches are unknown if the latchkeeper is not installed, or if an earlier release restricted its configuration file.
+        return ""
