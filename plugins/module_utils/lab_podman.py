@@ -6,6 +6,7 @@ import hashlib
 import ipaddress
 import json
 import re
+import resource
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any
@@ -13,6 +14,15 @@ from typing import Any
 LABEL_LAB = "spark-ha.lab"
 LABEL_SPEC = "spark-ha.spec"
 LABEL_IMAGE = "spark-ha.image"
+
+# This script downloads the index of the host's first apt repository. If that fails, it prints the URL.
+REPOSITORY_PROBE = """
+url=$(apt-get --print-uris update | sed -n "1s/^'\\([^']*\\)'.*/\\1/p")
+[ -n "$url" ] || exit 0
+directory=$(mktemp -d)
+timeout "$1" /usr/lib/apt/apt-helper -o Acquire::Retries=0 download-file "$url" "$directory/index" >&2 || echo "$url"
+rm -rf "$directory"
+"""
 
 Runner = Callable[[list[str]], tuple[int, str, str]]
 """Runs a command, returns its code, output and error output."""
@@ -40,6 +50,14 @@ def ulimit(name: str, hard: int, wanted: int, infinity: int = -1) -> str:
     """Return a podman --ulimit value capped at the caller's hard limit, because a higher value needs CAP_SYS_RESOURCE."""
     value = wanted if hard == infinity else min(hard, wanted)
     return f"{name}={value}:{value}"
+
+
+def ulimit_args() -> list[str]:
+    """Return the limits for `podman run` and `podman build`, whose defaults can exceed the caller's hard limits."""
+    files = ulimit("nofile", resource.getrlimit(resource.RLIMIT_NOFILE)[1], 524288, resource.RLIM_INFINITY)
+    # Cap nproc at 32768. Without CAP_SYS_RESOURCE, a higher value is rejected even if the hard limit would allow it.
+    processes = ulimit("nproc", resource.getrlimit(resource.RLIMIT_NPROC)[1], 32768, resource.RLIM_INFINITY)
+    return ["--ulimit", files, "--ulimit", processes]
 
 
 def runtime_args(cgroup_version: str, have_runc: bool) -> list[str]:
@@ -167,3 +185,38 @@ class Podman:
         """Return all podman networks."""
         names = self("network", "ls", "--format", "{{.Name}}").split()
         return json.loads(self("network", "inspect", *names)) if names else []
+
+
+def check_sandbox(podman: Podman, host: str, user: str) -> None:
+    """Raise LabError unless the host's systemd can start a unit in a sandbox like those of the cluster's services."""
+    settings = (f"User={user}", "ProtectSystem=strict", "PrivateTmp=true", "PrivateDevices=true", "SystemCallFilter=@system-service")
+    unit = ("systemd-run", "--wait", "--collect", "--unit=sandbox-check", *(f"--property={setting}" for setting in settings))
+    # In a container, systemd may skip a sandbox that it cannot set up, so the unit checks that /usr is read-only.
+    if not podman.ok("exec", host, *unit, "findmnt", "--options", "ro", "--target", "/usr"):
+        log = podman("exec", host, "journalctl", "--unit=sandbox-check", "--lines=4", "--output=cat").strip()
+        raise LabError(
+            f"host {host} cannot start a sandboxed systemd unit, so the cluster's services would fail. Check whether AppArmor, SELinux or "
+            f"a seccomp profile in containers.conf denies mounts in podman's containers: sudo dmesg | grep -i denied\n{log}"
+        )
+
+
+def unreachable_cause(forward_rules: str) -> str:
+    """Return the likely reason that containers cannot reach the network, with the fix, given the output of `iptables -S FORWARD`."""
+    if "-P FORWARD DROP" not in forward_rules:
+        return "Check this machine's DNS, firewall and VPN. If only a proxy reaches the internet, set lab_debian_mirror to a local mirror."
+    owner, chain = ("Docker", "DOCKER-USER") if "DOCKER-USER" in forward_rules else ("A firewall", "FORWARD")
+    return (
+        f"{owner} has set this machine's forwarding policy to DROP, which is the likely cause. To allow the hosts' connections, run: "
+        f"sudo iptables -I {chain} -i podman+ -j ACCEPT && "
+        f"sudo iptables -I {chain} -o podman+ -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT"
+    )
+
+
+def repository_warning(run: Runner, host: str, timeout_s: int) -> str:
+    """Return a warning if the host cannot reach its package repository, and otherwise an empty string."""
+    # Podman passes this machine's proxy variables to commands, but Ansible's ssh sessions do not have them.
+    url = run(["podman", "exec", host, "env", "-i", "sh", "-c", REPOSITORY_PROBE, "sh", str(timeout_s)])[1].strip()
+    if not url:
+        return ""
+    cause = unreachable_cause(run(["sh", "-c", "PATH=$PATH:/usr/sbin iptables -S FORWARD"])[1])
+    return f"The lab hosts cannot download {url}, so site.yml may be unable to install Java. {cause}"

@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 import json
-import resource
 import shutil
 import socket
 import time
@@ -17,12 +16,15 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.lab_podman imp
     LABEL_SPEC,
     LabError,
     Podman,
+    check_sandbox,
     fingerprint,
     judge,
+    repository_warning,
     runtime_args,
     sources,
-    ulimit,
+    ulimit_args,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.secret_keys import redact_urls
 
 DOCUMENTATION = r"""
 module: lab_host
@@ -30,6 +32,7 @@ short_description: Create one lab host, a container with systemd and sshd
 description:
   - Creates the container. An existing container is started, unpaused, or recreated if it is dead or its definition has changed.
   - Waits until systemd has booted and sshd responds, and returns the ssh host key, which is read through podman and not over the network.
+  - Fails if systemd cannot start a sandboxed unit, and warns if the host cannot reach its package repository.
 author: spark-ha contributors (!UNKNOWN)
 options:
   name:
@@ -116,7 +119,7 @@ AUTHORIZE = """
 set -e
 umask 077
 home=$(getent passwd "$1" | cut -d: -f6)
-mkdir -p "$home/.ssh"
+mkdir -p "$home/.ssh" /root/.ansible/tmp  # Ansible prints a warning when it has to create its directory.
 key=$(cat)
 if grep -qxF "$key" "$home/.ssh/authorized_keys" 2>/dev/null; then exit 0; fi
 echo "$key" >> "$home/.ssh/authorized_keys"
@@ -135,7 +138,8 @@ exec "$0"
 def definition(module: AnsibleModule, podman: Podman) -> list[str]:
     """Return the arguments of `podman run`."""
     p = module.params
-    version = str(json.loads(podman("info", "--format", "json"))["host"]["cgroupVersion"])
+    machine = json.loads(podman("info", "--format", "json"))["host"]
+    version = str(machine["cgroupVersion"])
     args = [
         *runtime_args(version, shutil.which("runc", path="/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin") is not None),
         "--name", p["name"], "--hostname", p["name"], "--label", f"{LABEL_LAB}={p['lab']}",
@@ -144,13 +148,14 @@ def definition(module: AnsibleModule, podman: Podman) -> list[str]:
         # Without SYS_ADMIN, systemd 257 cannot start a unit that has User= and a system call filter ("Failed to keep CAP_SYS_ADMIN").
         # Older systemd versions start the unit without its sandbox.
         "--cap-add", "NET_ADMIN,NET_RAW,SYS_ADMIN",
-        "--ulimit", ulimit("nofile", resource.getrlimit(resource.RLIMIT_NOFILE)[1], 524288, resource.RLIM_INFINITY),
-        # Cap nproc at 32768. Without CAP_SYS_RESOURCE, a higher value is rejected even if the hard limit would allow it.
-        "--ulimit", ulimit("nproc", resource.getrlimit(resource.RLIMIT_NPROC)[1], 32768, resource.RLIM_INFINITY),
+        *ulimit_args(),
         "--pids-limit", "16384",
         # By default podman bind-mounts /etc/hosts, which prevents replacing the file. --no-hosts keeps it a regular file.
         "--no-hosts", "--network", p["network"], "--ip", p["address"],
     ]  # fmt: skip
+    # Podman's AppArmor profile denies the mounts of systemd's sandbox. Without AppArmor, the option would only recreate existing hosts.
+    if machine["security"]["apparmorEnabled"]:
+        args += ["--security-opt", "apparmor=unconfined"]
     for alias in p["aliases"]:
         args += ["--network-alias", alias]
     for volume in p["volumes"]:
@@ -164,10 +169,10 @@ def definition(module: AnsibleModule, podman: Podman) -> list[str]:
     return args
 
 
-def banner(address: str) -> bool:
+def banner(address: str, timeout_s: float = 2) -> bool:
     """Return whether an ssh server responds at the address."""
     try:
-        with socket.create_connection((address, 22), timeout=2) as connection:
+        with socket.create_connection((address, 22), timeout=timeout_s) as connection:
             return connection.recv(4) == b"SSH-"
     except OSError:
         return False
@@ -177,12 +182,12 @@ def wait(module: AnsibleModule) -> None:
     """Wait until systemd has booted and sshd responds. Raises LabError after the timeout."""
     p = module.params
     deadline = time.monotonic() + p["timeout"]
-    state = ""
     while True:
+        started = time.monotonic()
         _, out, err = module.run_command(["podman", "exec", p["name"], "systemctl", "is-system-running"])
         state = (out or err).strip()
         # systemd reports "degraded" if it has booted but some unit has failed. The host is still usable then.
-        if state in ("running", "degraded") and banner(p["address"]):
+        if state in ("running", "degraded") and banner(p["address"], max(2, p["timeout"] / 10)):
             return
         if time.monotonic() > deadline:
             raise LabError(
@@ -190,7 +195,7 @@ def wait(module: AnsibleModule) -> None:
                 f"{'responds' if banner(p['address']) else 'does not respond'}. "
                 f"To investigate, run: podman logs {p['name']}; podman exec {p['name']} systemctl --failed"
             )
-        time.sleep(0.3)
+        time.sleep(max(0.3, 2 * (time.monotonic() - started)))  # On a slow machine, frequent probes would delay the boot.
 
 
 def ensure(module: AnsibleModule, podman: Podman) -> tuple[bool, str]:
@@ -246,6 +251,9 @@ def main() -> None:
         if module.check_mode and changed:
             module.exit_json(changed=True, reason=reason, host_key="")
         wait(module)
+        check_sandbox(podman, p["name"], p["user"])
+        if warning := repository_warning(module.run_command, p["name"], max(5, p["timeout"] // 10)):
+            module.warn(redact_urls(warning))
         code, out, err = module.run_command(
             ["podman", "exec", "--interactive", p["name"], "sh", "-c", AUTHORIZE, "sh", p["user"]], data=p["authorized_key"]
         )

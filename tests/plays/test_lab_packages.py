@@ -47,7 +47,7 @@ def install(root: Path, monkeypatch: pytest.MonkeyPatch, installed: dict[str, st
     monkeypatch.setenv("PATH", f"{root}/bin:{os.environ['PATH']}")
     monkeypatch.setenv("DPKG_ADMINDIR", str(root))
     (root / "play.yml").write_text(PLAY)
-    variables = {"_lab_cgroup_v2_file": f"{root}/cgroup-v2", "_lab_runc_paths": [f"{root}/runc"], "ansible_become_password": "unused"}
+    variables = {"_lab_cgroup_v2_file": f"{root}/cgroup-v2", "_lab_runc_paths": [f"{root}/runc"]}
     code, output = run(ROOT / "inventory/lab", root / "play.yml", "--extra-vars", json.dumps(variables))
     return code, output, (root / "simulation").read_text()
 
@@ -70,3 +70,22 @@ def test_a_conflict_is_an_error_that_names_the_packages(tmp_path: Path, monkeypa
     code, output, simulation = install(tmp_path, monkeypatch, DOCKER, [])
     assert code != 0 and "without removing containerd.io, docker-ce." in " ".join(output.split())
     assert "Remv" not in simulation
+
+
+@pytest.mark.parametrize("password", ["secret", ""])
+def test_a_sudo_password_from_the_command_line_is_accepted(tmp_path: Path, password: str) -> None:
+    sudo = tmp_path / "sudo"
+    sudo.write_text(
+        '#!/bin/sh\nwhile [ "$1" != -u ]; do\n'
+        '  case $1 in -n) echo "sudo: a password is required" >&2; exit 1 ;; -p) printf %s "$2" >&2; read -r given ;; esac; shift\n'
+        'done\nshift 2; [ "$given" = secret ] && exec "$@"\n'
+    )
+    sudo.chmod(0o755)
+    (tmp_path / "password").write_text(password)
+    (tmp_path / "play.yml").write_text(PLAY.replace("check", "root"))
+    # Ansible skips sudo if the user would not change.
+    variables = {"ansible_become": True, "ansible_become_user": "other", "ansible_become_exe": str(sudo)}
+    options = ["--become-password-file", str(tmp_path / "password")] if password else []
+    code, output = run(ROOT / "inventory/lab", tmp_path / "play.yml", "--extra-vars", json.dumps(variables), *options)
+    assert (code == 0) == bool(password), output
+    assert ("-K" in output) != bool(password), output

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import json
+from collections import defaultdict
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import lab_podman as lab
+from ansible_collections.spark_ha.standalone.plugins.modules import lab_host
 
 
 def container(status: str = "running", name: str = "lab", spec: str = "abc") -> dict[str, Any]:
@@ -136,3 +140,32 @@ def test_a_failed_removal_names_the_container() -> None:
     podman = lab.Podman(lambda argv: (125, "", "Error: device or resource busy\n"))
     with pytest.raises(lab.LabError, match=r"removing spark82, spark83 failed: Error: device or resource busy"):
         podman.remove("spark82", "spark83")
+
+
+@pytest.mark.parametrize("apparmor", [True, False])
+def test_a_host_is_unconfined_if_the_machine_has_apparmor(apparmor: bool) -> None:
+    info = json.dumps({"host": {"cgroupVersion": "v2", "security": {"apparmorEnabled": apparmor}}})
+    arguments = lab_host.definition(SimpleNamespace(params=defaultdict(str)), lab.Podman(lambda _: (0, info, "")))
+    assert ("--security-opt apparmor=unconfined" in " ".join(arguments)) == apparmor
+
+
+def test_a_failing_sandbox_is_reported_with_its_journal() -> None:
+    podman = lab.Podman(lambda argv: (226, "", "") if "systemd-run" in argv else (0, "Failed at step NAMESPACE", ""))
+    with pytest.raises(lab.LabError, match=r"(?s)spark82 cannot start.*AppArmor.*NAMESPACE"):
+        lab.check_sandbox(podman, "spark82", "admin")
+
+
+@pytest.mark.parametrize(
+    ("rules", "advice"),
+    [
+        ("-P FORWARD DROP\n-A FORWARD -j DOCKER-USER", "iptables -I DOCKER-USER"),
+        ("-P FORWARD DROP\n-A FORWARD -j ufw-before-forward", "iptables -I FORWARD"),
+        ("-P FORWARD ACCEPT\n-A FORWARD -j DOCKER-USER", "DNS"),
+    ],
+)
+def test_an_unreachable_repository_is_reported_with_its_likely_cause(rules: str, advice: str) -> None:
+    def warning(failed_url: str) -> str:
+        return lab.repository_warning(lambda argv: (0, failed_url if argv[0] == "podman" else rules, ""), "spark82", 5)
+
+    assert warning("") == ""
+    assert advice in warning("http://mirror/InRelease\n").partition("http://mirror/InRelease")[2]

@@ -1,4 +1,7 @@
 ---
+- name: Require root privileges
+  ansible.builtin.import_tasks: root.yml
+
 - name: Check whether podman is installed
   ansible.builtin.command: sh -c 'command -v podman'
   register: __lab_podman
