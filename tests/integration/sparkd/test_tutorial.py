@@ -17,7 +17,7 @@ ROOT = Path(__file__).resolve().parents[3]
 #: Each block of commands, with the output that the tutorial shows for its last command.
 BLOCKS = re.findall(r"(?s)```sh\n(.*?)```\s*(?:```text\n(.*?)```)?", (ROOT / "docs/tutorial.md").read_text())
 #: These commands need the lab, which the local cluster replaces.
-LAB_ONLY = ("make ", "ansible-playbook ", ". ", "export SPARKD_MASTERS=")
+LAB_ONLY = ("make ", "ansible-playbook ", ". ")
 
 
 def stable_parts(output):

@@ -1,5 +1,7 @@
 ---
 cluster_name: lab
+# This machine cannot resolve the hosts' names, so web UI links and client bundles must have addresses.
+cluster_address: "{{ ansible_host | default(inventory_hostname) }}"
 
 # The lab's container network and hosts. See roles/lab.
 lab_name: lab

@@ -1,5 +1,7 @@
 ---
 cluster_name: shared
+# This machine cannot resolve the hosts' names, so web UI links and client bundles must have addresses.
+cluster_address: "{{ ansible_host | default(inventory_hostname) }}"
 
 # A single master keeps its recovery directory on a shared file system. If its host is lost, a master on another host can take over the
 # directory (see hosts.yml and moved.yml). The Spark user must have the same UID on all hosts, which is true for hosts built from one

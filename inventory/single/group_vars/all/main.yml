@@ -1,5 +1,7 @@
 ---
 cluster_name: single
+# This machine cannot resolve the hosts' names, so web UI links and client bundles must have addresses.
+cluster_address: "{{ ansible_host | default(inventory_hostname) }}"
 
 # The single master stores its state in a local directory. Switch to ZOOKEEPER before you add masters.
 spark_recovery_mode: FILESYSTEM
