@@ -27,8 +27,7 @@ help: ## List the commands
 .PHONY: cluster
 cluster: ## Create three lab hosts, deploy a cluster on them and run a word count; SECURE=1 adds TLS and logins
 	@scripts/lab-security $(INVENTORY) $(SECURE)
-	@$(stage) "Tools" scripts/bootstrap
-	@$(stage) "Lab hosts" $(play) playbooks/lab/up.yml
+	@scripts/lab up -i $(INVENTORY)
 	@$(stage) "Cluster" $(play) site.yml
 	@$(stage) "Word count" $(play) playbooks/wordcount.yml
 	@$(stage) "Status-" $(play) playbooks/status.yml
@@ -36,8 +35,7 @@ cluster: ## Create three lab hosts, deploy a cluster on them and run a word coun
 
 .PHONY: lab
 lab: ## Create the lab hosts without deploying a cluster
-	@$(stage) "Tools" scripts/bootstrap
-	@$(stage) "Lab hosts" $(play) playbooks/lab/up.yml
+	@scripts/lab up -i $(INVENTORY)
 
 .PHONY: status
 status: .venv/spark-ha-stamp ## Show the masters, workers and ZooKeeper servers; fail if the cluster is unhealthy
@@ -49,7 +47,7 @@ demo: .venv/spark-ha-stamp ## Run a sparkd cluster on loopback, submit a job and
 
 .PHONY: down
 down: .venv/spark-ha-stamp ## Remove the lab hosts, but keep the downloads and the image
-	@$(play) playbooks/lab/down.yml
+	@scripts/lab down -i $(INVENTORY)
 	@scripts/lab-security $(INVENTORY) reset
 
 # --- drills ----------------------------------------------------------------------------------------------------------
@@ -70,7 +68,7 @@ drills-quick: .venv/spark-ha-stamp ## Run five drills on the running lab (4 to 1
 soak: .venv/spark-ha-stamp ## Inject random faults into the lab under load: make soak MINUTES=60 SEED=1 KIND=sparkd
 	@case "$(MINUTES)x$(SEED)" in *[!0-9x]* | x* | *x) echo "MINUTES=$(MINUTES) SEED=$(SEED): both values must be whole numbers" >&2; exit 2 ;; esac
 	@case "$(KIND)" in sparkd | apache) ;; *) echo "KIND=$(KIND): the daemon implementation must be sparkd or apache" >&2; exit 2 ;; esac
-	@$(stage) "Lab hosts" $(play) playbooks/lab/up.yml
+	@scripts/lab up -i $(INVENTORY)
 	@$(stage) "Cluster" $(play) site.yml -e "spark_daemons=$(KIND)"
 	@$(stage) "Soak-" $(play) playbooks/drills/soak.yml -e "spark_daemons=$(KIND)" -e "drill_minutes=$(MINUTES)" -e "drill_seed=$(SEED)"
 
@@ -79,91 +77,110 @@ soak: .venv/spark-ha-stamp ## Inject random faults into the lab under load: make
 slowest := --durations 10 --durations-min 10
 
 .PHONY: test
-test: lint unit integration-core ## Run lint, unit tests, the simulation and the core integration tests (needs no containers)
+test: check integration-core ## Run ruff, mypy, unit tests, the fault simulation and a few tests with real ZooKeeper and Spark
+
+.PHONY: test-extra
+test-extra: lint workloads molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root, takes up to an hour)
 
 .PHONY: check
-check: tools ## Run ruff, mypy, unit tests and the simulation
-	@$(stage) "ruff" sh -c 'ruff check . && ruff format --check .'
-	@$(stage) "mypy" scripts/typecheck
-	@$(MAKE) unit
+check: lint-python unit ## Run ruff, mypy, unit tests and the fault simulation
 
 .PHONY: tools
 tools:
 	@$(stage) "Tools" scripts/bootstrap --dev
 
-.PHONY: lint
-lint: tools ## Run yamllint, ruff, mypy and ansible-lint
-	@$(stage) "yamllint" yamllint --strict .
+# For example, tools-check-java installs the groups `check` and `java` of scripts/bootstrap.
+tools-%:
+	@$(stage) "Tools" scripts/bootstrap $(subst -, ,$*)
+
+.PHONY: lint-python
+lint-python: tools-check
 	@$(stage) "ruff" sh -c 'ruff check . && ruff format --check .'
 	@$(stage) "mypy" scripts/typecheck
+
+.PHONY: lint
+lint: lint-python tools-lint ## Run ruff, mypy, yamllint and ansible-lint
+	@$(stage) "yamllint" yamllint --strict .
 	@$(stage) "Generated files" python scripts/generate --check
 	@$(stage) "ansible-lint" python scripts/lint-plays
 
+workload_tests := tests/simulation/test_workload.py
+
 .PHONY: unit
-unit: tools ## Run unit tests and the simulation
-	@$(stage) "Unit tests" pytest -q -n 4 --dist worksteal $(slowest) tests/unit tests/simulation
+unit: tools-check ## Run unit tests and the fault simulation
+	@$(stage) "Unit tests" pytest -q -n 3 --dist worksteal $(slowest) tests/unit tests/simulation --ignore $(workload_tests)
+
+.PHONY: workloads
+workloads: tools-check ## Check the scheduler's efficiency on simulated workloads
+	@$(stage) "Workload simulations" pytest -q -n 2 $(slowest) $(workload_tests)
 
 .PHONY: plays
-plays: tools ## Test playbooks and modules with Ansible on this machine
+plays: tools-check-haproxy ## Test playbooks and modules with Ansible on this machine
 	@$(stage) "Playbook tests" pytest -q -n 3 $(slowest) tests/plays
 
 .PHONY: plays-ci
-plays-ci: tools
+plays-ci: tools-check-haproxy
 	@$(stage) "Playbook tests" pytest -q -n 3 $(slowest) -m "not slow" tests/plays
 
 .PHONY: molecule
-molecule: tools ## Run one Molecule scenario in containers: make molecule SCENARIO=filesystem
+molecule: tools-molecule ## Run one Molecule scenario in containers: make molecule SCENARIO=filesystem
 	@$(stage) "Molecule $(SCENARIO)" scripts/molecule $(SCENARIO)
 
 .PHONY: molecule-ci
-molecule-ci: tools
+molecule-ci: tools-molecule
 	@MOLECULE_DRILLS=../../playbooks/drills/leader_kill.yml MOLECULE_LONG=../../playbooks/status.yml $(stage) "Molecule sparkd" scripts/molecule sparkd
 
 .PHONY: molecule-all
-molecule-all: tools ## Run all Molecule scenarios in sequence
+molecule-all: tools-molecule ## Run all Molecule scenarios in sequence
 	@set -e; for scenario in sparkd default sparkd_filesystem filesystem single change secure users connect upgrade hardened history dnf; do $(stage) "Molecule $$scenario" scripts/molecule $$scenario; done
 
+.PHONY: vm-test
+vm-test: ## Create the lab on a stock Debian in QEMU, or also deploy the cluster: make vm-test DEBIAN=13 FORM=full
+	@$(stage) "VM test" scripts/vm-test "$(DEBIAN)" "$(FORM)"
+
 integration_tests = pytest -v -n 4 --dist loadfile $(slowest) tests/integration
+integration_tools := tools-browser-faketime-haproxy-prometheus
 
 .PHONY: downloads
-downloads: tools
+downloads: tools-check-java
 	@$(stage) "Downloads" scripts/spark-homes --download
 
 .PHONY: integration
-integration: downloads ## Run all integration tests with real ZooKeeper, Spark, sshd, Chromium and Prometheus
+integration: downloads $(integration_tools) ## Run all integration tests with real ZooKeeper, Spark, sshd, Chromium and Prometheus
 	@$(stage) "Integration tests-" $(integration_tests) -m "not interop"
 
-# CORE_FILES in tests/integration/conftest.py sets the marker `core`.
+# The other files are not collected, because they may import tools that `make test` does not install.
+core_tests = $(sort $(shell grep -rl mark.core tests/integration --include='test_*.py'))
 .PHONY: integration-core
 integration-core: downloads
-	@$(stage) "Core integration tests-" $(integration_tests) -m "core and not interop"
+	@$(stage) "Core integration tests-" pytest -v $(slowest) -m "core and not interop" $(core_tests)
 
 .PHONY: integration-extra
-integration-extra: downloads
+integration-extra: downloads $(integration_tools)
 	@$(stage) "Other integration tests-" $(integration_tests) -m "not core and not interop"
 
 # These files contain the tests that run on several Spark versions, and the tests that `make integration` skips.
 interop_tests = $(sort $(wildcard tests/integration/sparkd/test_spark_*.py) $(shell grep -rl mark.interop tests/integration --include='test_*.py'))
 .PHONY: interop
-interop: tools ## Run applications of all tested Spark versions on sparkd: make interop INTEROP='-k shell'
+interop: tools-check-java-browser-haproxy ## Run applications of all tested Spark versions on sparkd: make interop INTEROP='-k shell'
 	@$(stage) "Interoperability-" scripts/spark-homes pytest $(INTEROP) $(interop_tests)
 
 .PHONY: differential
-differential: tools ## Compare Apache's Master with sparkd's core on 1,000 random event sequences (about 6 minutes)
+differential: tools-check-java ## Compare Apache's Master with sparkd's core on 1,000 random event sequences (about 6 minutes)
 	@$(stage) "Differential test-" env SPARKD_DIFFERENTIAL=1000 pytest -q tests/integration/sparkd/test_differential.py
 
 .PHONY: bench
-bench: tools ## Measure failover, recovery and throughput of sparkd and Apache's daemons (about an hour)
+bench: tools-check-java ## Measure failover, recovery and throughput of sparkd and Apache's daemons (about an hour)
 	@$(stage) "Bench-" python tests/bench/failover $(BENCH)
 
 .PHONY: bench-deploy
-bench-deploy: tools ## Measure site.yml on 3, 12 and 30 lab hosts: make bench-deploy BENCH='--against COMMIT'
+bench-deploy: tools-check ## Measure site.yml on 3, 12 and 30 lab hosts: make bench-deploy BENCH='--against COMMIT'
 	@$(stage) "Deployment bench-" python tests/bench/deployment $(BENCH)
 
 FUZZ ?= 1000000
 
 .PHONY: fuzz
-fuzz: tools ## Fuzz the parsers of Spark's RPC protocol: make fuzz FUZZ=20000 SEED=1
+fuzz: tools-check ## Fuzz the parsers of Spark's RPC protocol: make fuzz FUZZ=20000 SEED=1
 	@$(stage) "Fuzzing-" python tests/fuzz/fuzz_rpc.py --inputs $(FUZZ) $(if $(SEED),--seed $(SEED))
 
 # --- release ---------------------------------------------------------------------------------------------------------
@@ -173,7 +190,7 @@ release: .venv/spark-ha-stamp ## Build the collection and the sparkd wheel from 
 	@$(stage) "Release-" $(bin)/python scripts/release --repository "$$REPOSITORY"
 
 .PHONY: screenshots
-screenshots: tools ## Regenerate docs/images from a running cluster and the last leader_kill report: make screenshots URL=http://LEADER:8080
+screenshots: tools-browser ## Regenerate docs/images from a running cluster and the last leader_kill report: make screenshots URL=http://LEADER:8080
 	@$(stage) "Screenshots-" python scripts/screenshots "$$URL"
 
 # --- cleaning --------------------------------------------------------------------------------------------------------
@@ -185,7 +202,7 @@ clean: ## Remove the caches that tests and tools leave in the checkout
 
 .PHONY: clean-all
 clean-all: .venv/spark-ha-stamp ## Run clean and down, and also remove the image, the downloads and .venv
-	@$(play) playbooks/lab/down.yml -e lab_purge=true
+	@scripts/lab down -i $(INVENTORY) -e lab_purge=true
 	@scripts/lab-security $(INVENTORY) reset
 	@$(MAKE) clean
 	@rm -rf .venv .lab

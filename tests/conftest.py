@@ -14,6 +14,8 @@ import pytest
 from hypothesis import HealthCheck, settings
 from yaml.constructor import SafeConstructor
 
+pytest_plugins = ["leftovers", "other_users"]
+
 ROOT = Path(__file__).resolve().parent.parent
 
 for folder in (ROOT / "collections", ROOT / "daemons", ROOT / "tests" / "unit", ROOT / "tests" / "unit" / "sparkd"):

@@ -27,10 +27,10 @@ BRIEF_JVMS = (
 
 
 @pytest.fixture(scope="session", autouse=True)
-def brief_jvms() -> Iterator[None]:
-    """Apply BRIEF_JVMS to every JVM that a test starts, directly or indirectly."""
+def brief_jvms(temporary_directory: Path) -> Iterator[None]:
+    """Apply BRIEF_JVMS to every JVM that a test starts, directly or indirectly, and keep its files out of /tmp."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("JAVA_TOOL_OPTIONS", BRIEF_JVMS, prepend=" ")
+        patch.setenv("JAVA_TOOL_OPTIONS", f"{BRIEF_JVMS} -XX:-UsePerfData -Djava.io.tmpdir={temporary_directory}", prepend=" ")
         yield
 
 
@@ -75,37 +75,3 @@ def zookeeper(zookeeper_jars: Path, tmp_path_factory: pytest.TempPathFactory) ->
     """One standalone server for all tests of a module: the quickest to start."""
     with Ensemble(zookeeper_jars, tmp_path_factory.mktemp("zookeeper"), size=1) as servers:
         yield servers
-
-
-#: `make test` runs these files, and .ci/run also runs all others. They test failover with real ZooKeeper and Spark, without containers.
-CORE_FILES = {
-    "test_bad_input.py",
-    "test_coordination_data_loss.py",
-    "test_coordination_outages.py",
-    "test_coordination_tls.py",
-    "test_coordination_zookeeper.py",
-    "test_drills_catch.py",
-    "test_drills_catch_apache.py",
-    "test_fence.py",
-    "test_fence_process.py",
-    "test_rest_spark_submit.py",
-    "test_spark_apps.py",
-    "test_spark_worker.py",
-    "test_submit_parity.py",
-    "test_udfs.py",
-    "test_up.py",
-    "test_up_command.py",
-    "test_uploads.py",
-    "test_zookeeper.py",
-}
-
-
-@pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Mark the tests of CORE_FILES as `core`, before pytest evaluates the option -m."""
-    directory = Path(__file__).parent
-    if unknown := CORE_FILES - {path.name for path in directory.rglob("test_*.py")}:
-        raise pytest.UsageError(f"CORE_FILES in {__file__} lists files that do not exist: {', '.join(sorted(unknown))}")
-    for item in items:
-        if item.path.name in CORE_FILES and item.path.is_relative_to(directory):
-            item.add_marker(pytest.mark.core)

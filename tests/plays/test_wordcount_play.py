@@ -7,31 +7,26 @@ import json
 import os
 import pwd
 import shutil
-import tempfile
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from playing import ROOT, run
 
-PYTHON = "/usr/bin/python3"
 TEXT = "Größe {{ not a template }}\n\nlast line\n\n"
-
-pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not Path(PYTHON).exists(), reason="needs root, and a Python that all users can run")
 
 
 @pytest.fixture
-def state() -> Iterator[Path]:
-    """Return a state directory that belongs to the user daemon. That user cannot enter tmp_path."""
-    with tempfile.TemporaryDirectory() as directory:
-        shutil.chown(directory, "daemon")
-        yield Path(directory)
+def state(other_users, monkeypatch) -> Path:
+    """Return a state directory that belongs to the user daemon."""
+    monkeypatch.setenv("ANSIBLE_PYTHON_INTERPRETER", other_users.python)
+    shutil.chown(other_users.directory, "daemon")
+    return other_users.directory
 
 
 def upload(folder: Path, state: Path) -> tuple[int, str]:
     (folder / "text.txt").write_text(TEXT)
     variables = {
-        **{"ansible_connection": "local", "ansible_python_interpreter": PYTHON},
+        **{"ansible_connection": "local", "ansible_python_interpreter": os.environ["ANSIBLE_PYTHON_INTERPRETER"]},
         **{"ansible_become_method": "su", "ansible_become_flags": "-s /bin/sh"},
         **{"spark_user": "daemon", "spark_group": grp.getgrgid(pwd.getpwnam("daemon").pw_gid).gr_name},
         **{"spark_state_dir": str(state), "wordcount_text": str(folder / "text.txt")},

@@ -11,7 +11,6 @@ import subprocess
 import sys
 import tempfile
 import zipfile
-from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -64,17 +63,11 @@ class Installation:
 
 
 @pytest.fixture
-def host() -> Iterator[Installation]:
-    # The account nobody cannot reach pytest's directories.
-    umask = os.umask(0o022)
-    with tempfile.TemporaryDirectory(dir="/tmp") as name:
-        found = Installation(Path(name))
-        found.root.chmod(0o755)
-        files = {"jdk/bin/java": JAVA, "jdk/lib/modules": "", "jdk/lib/server/libjvm.so": "", "conf/log4j2.properties": ""}
-        for path, text in (files | {"spark/bin/spark-submit": TRAINING, "spark/jars/spark-core_2.12-3.5.9.jar": ""}).items():
-            write(found.root / path, text)
-        yield found
-    os.umask(umask)
+def host(public_directory: Path) -> Installation:
+    files = {"jdk/bin/java": JAVA, "jdk/lib/modules": "", "jdk/lib/server/libjvm.so": "", "conf/log4j2.properties": ""}
+    for path, text in (files | {"spark/bin/spark-submit": TRAINING, "spark/jars/spark-core_2.12-3.5.9.jar": ""}).items():
+        write(public_directory / path, text)
+    return Installation(public_directory)
 
 
 def test_the_archive_is_added_before_the_users_options(host: Installation) -> None:
@@ -154,8 +147,7 @@ def test_the_status_warns_about_a_stale_archive() -> None:
     assert [text.partition(",")[0] for text in warnings if "class data archive" in text] == ["jobs start more slowly on old"]
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can run the training job as another account")
-def test_the_training_job_is_unprivileged_and_supplies_only_class_names(host: Installation) -> None:
+def test_the_training_job_is_unprivileged_and_supplies_only_class_names(other_users, host: Installation) -> None:
     os.umask(0o077)
     archive = host.build("nobody")
     assert archive.read_text() == f"uid/{pwd.getpwnam('nobody').pw_uid} id: 1\n"

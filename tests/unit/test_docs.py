@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -82,8 +83,9 @@ def test_mentioned_make_targets_exist(page: Path) -> None:
     assert named - targets == set()
 
 
-@pytest.mark.parametrize("page", PAGES, ids=NAMES)
-def test_mentioned_variables_are_defined_by_a_role(page: Path) -> None:
+@cache
+def defined_names() -> tuple[tuple[str, ...], set[str]]:
+    """Return the prefixes of the variables, and all defined names that look like a variable."""
     roles = {path.name for folder in ("roles", "molecule") for path in (ROOT / folder).iterdir()}
     known = specified()
     known |= {f"drill_{name}" for name in DEFAULTS["sparkd"]}
@@ -93,9 +95,15 @@ def test_mentioned_variables_are_defined_by_a_role(page: Path) -> None:
     reported |= {f"sparkd_{name}" for name in re.findall(r'(?:PREFIX \+ |_by_label\()"(\w+)"', code)}
     reported |= {f"sparkd_core_{name}_total" for name in re.findall(r'counters\["(\w+)"\]', code)}
     prefixes = tuple(sorted({name.split("_")[0] + "_" for name in known} - {"accept_"}))
+    return prefixes, known | reported | GROUPS | roles | tags()
+
+
+@pytest.mark.parametrize("page", PAGES, ids=NAMES)
+def test_mentioned_variables_are_defined_by_a_role(page: Path) -> None:
+    prefixes, defined = defined_names()
     text = prose(page)
     named = set(re.findall(r"`([a-z]+_[a-z0-9_]+)`", text)) | set(re.findall(r"-e ([a-z]+_[a-z0-9_]+)=", text))
-    assert {name for name in named if name.startswith(prefixes)} - known - reported - GROUPS - roles - tags() == set()
+    assert {name for name in named if name.startswith(prefixes)} - defined == set()
 
 
 def tags() -> set[str]:

@@ -7,39 +7,34 @@ import json
 import os
 import pwd
 import shutil
-import tempfile
-from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import master_state
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.master_state import PLACE_FILE, Layout
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as other users")
+pytestmark = pytest.mark.usefixtures("other_users")
 OPEN_UNIT = "[Service]\nUser=daemon\n"
 
 
 @pytest.fixture
-def layouts() -> Iterator[tuple[Layout, Layout]]:
-    """Yield an open layout with state, and an empty secure layout. Other users cannot enter pytest's own temporary directory."""
-    with tempfile.TemporaryDirectory() as name:
-        root = Path(name)
-        root.chmod(0o755)
-        opened, secure = (
-            Layout(user, grp.getgrgid(pwd.getpwnam(user).pw_gid).gr_name, root / user, root / f"{user}-secrets")
-            for user in ("daemon", "nobody")
-        )
-        recovery = opened.state_dir / "recovery-sparkd"
-        (recovery / "drivers").mkdir(parents=True)
-        (recovery / "drivers/1").write_text("queued")
-        place = {"identity": f"FILESYSTEM {recovery}", "properties": {"spark.deploy.recoveryDirectory": str(recovery)}}
-        (opened.state_dir / PLACE_FILE).write_text(json.dumps(place))
-        secure.state_dir.mkdir(0o750)
-        for layout in (opened, secure):
-            for path in (layout.state_dir, *layout.state_dir.rglob("*")):
-                shutil.chown(path, layout.user, layout.group)
-        yield opened, secure
+def layouts(other_users) -> tuple[Layout, Layout]:
+    """Return an open layout with state, and an empty secure layout."""
+    root = other_users.directory
+    opened, secure = (
+        Layout(user, grp.getgrgid(pwd.getpwnam(user).pw_gid).gr_name, root / user, root / f"{user}-secrets")
+        for user in ("daemon", "nobody")
+    )
+    recovery = opened.state_dir / "recovery-sparkd"
+    (recovery / "drivers").mkdir(parents=True)
+    (recovery / "drivers/1").write_text("queued")
+    place = {"identity": f"FILESYSTEM {recovery}", "properties": {"spark.deploy.recoveryDirectory": str(recovery)}}
+    (opened.state_dir / PLACE_FILE).write_text(json.dumps(place))
+    secure.state_dir.mkdir(0o750)
+    for layout in (opened, secure):
+        for path in (layout.state_dir, *layout.state_dir.rglob("*")):
+            shutil.chown(path, layout.user, layout.group)
+    return opened, secure
 
 
 def test_state_moves_in_both_directions(layouts: tuple[Layout, Layout]) -> None:

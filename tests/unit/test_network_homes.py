@@ -7,8 +7,6 @@ import os
 import pwd
 import subprocess
 import sys
-import tempfile
-from collections.abc import Iterator
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -54,15 +52,7 @@ assert first["changed"] and not second["changed"] and first["public_key"] == sec
 """
 
 
-@pytest.fixture
-def public_directory() -> Iterator[Path]:
-    with tempfile.TemporaryDirectory() as name:
-        Path(name).chmod(0o755)
-        yield Path(name)
-
-
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root to become another user")
-def test_a_home_that_root_cannot_enter(public_directory: Path) -> None:
+def test_a_home_that_root_cannot_enter(other_users, public_directory: Path) -> None:
     home = public_directory / "nfs/spark"
     home.mkdir(parents=True)
     (home / ".bashrc").write_text("export SPARK_HOME=/old\n")

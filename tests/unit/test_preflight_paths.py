@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import tempfile
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -81,14 +78,11 @@ def test_usable_values(everyone: dict[str, Any]) -> None:
 
 
 @pytest.fixture
-def root(monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+def root(public_directory: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Return a directory that every user can enter, with an empty fstab and mount table. Only its subdirectory tmp is volatile."""
-    with tempfile.TemporaryDirectory() as name:
-        path = Path(name).resolve()
-        path.chmod(0o755)
-        (path / "systemd/system").mkdir(parents=True)
-        monkeypatch.setattr(preflight_paths, "VOLATILE", (f"{path}/tmp",))
-        yield path
+    (public_directory / "systemd/system").mkdir(parents=True)
+    monkeypatch.setattr(preflight_paths, "VOLATILE", (f"{public_directory}/tmp",))
+    return public_directory
 
 
 def problems(root: Path, everyone: dict[str, Any], mounts: str = "", hosts: dict[str, dict[str, Any]] | None = None) -> list[Problem]:
@@ -122,8 +116,7 @@ def test_a_symlink_into_a_temporary_directory(root: Path) -> None:
     assert f"resolves to {root}/tmp/zk" in one(problems(root, {"zookeeper_data_dir": f"{root}/data/zk"})).problem
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can check another user's access")
-def test_a_private_parent_directory(root: Path) -> None:
+def test_a_private_parent_directory(other_users, root: Path) -> None:
     (root / "hadoop").mkdir(mode=0o750)
     assert f"chmod o+x {root}/hadoop " in one(problems(root, {"zookeeper_data_dir": f"{root}/hadoop/zk"})).fix
     assert problems(root, {"zookeeper_data_dir": f"{root}/hadoop"}) == []

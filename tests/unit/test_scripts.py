@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -54,14 +55,17 @@ def test_bootstrap_rejects_an_old_python(tmp_path: Path) -> None:
     assert "Python 3.9.2 is too old: 3.11 or newer is needed" in result.stderr
 
 
-def run_bootstrap(directory: Path, programs: dict[str, str], selected: str = "") -> subprocess.CompletedProcess[str]:
+def run_bootstrap(directory: Path, programs: dict[str, str], selected: str = "", *groups: str) -> subprocess.CompletedProcess[str]:
     """Run a copy of scripts/bootstrap with mock programs. The directory `bin` is first on PATH, and `system` replaces /usr/bin/python3."""
     script = (ROOT / "scripts/bootstrap").read_text().replace("/usr/bin/python3", "./system")
+    script = re.sub(r"(lacks (?!java)\w+) ", r"\1 missing-", script)  # The JDK is the only test tool that can be present.
     for name, text in {"scripts/bootstrap": script, "bin/git": "", "bin/ssh": "", **programs}.items():
         (directory / name).parent.mkdir(parents=True, exist_ok=True)
         (directory / name).write_text(f"#!/bin/sh\n{text}\n")
         (directory / name).chmod(0o755)
-    return run(str(directory / "scripts/bootstrap"), env={"PATH": f"{directory}/bin:{os.environ['PATH']}", "SPARK_HA_PYTHON": selected})
+    return run(
+        str(directory / "scripts/bootstrap"), *groups, env={"PATH": f"{directory}/bin:{os.environ['PATH']}", "SPARK_HA_PYTHON": selected}
+    )
 
 
 def python(name: str, failing: str = "nothing") -> str:
@@ -93,6 +97,19 @@ def test_bootstrap_removes_no_package_and_shows_the_conflict(tmp_path: Path) -> 
     assert result.returncode == 1 and "REMOVED: rival" in result.stderr
 
 
+def test_make_test_needs_no_root_if_python_and_a_jdk_are_present(tmp_path: Path) -> None:
+    groups = " ".join(re.findall("scripts/bootstrap (.*)", run("make", "--dry-run", "test", cwd=ROOT).stdout)).split()
+    machine = {"bin/id": "echo 1000", "bin/sudo": "exit 1", "bin/javac": "", "system": python("system")}
+    assert "Creating .venv" in run_bootstrap(tmp_path, machine, "", *groups).stdout
+    assert "Creating .venv" not in run_bootstrap(tmp_path, machine, "", "--dev").stdout
+
+
+def test_bootstrap_disables_the_haproxy_service_that_it_installs(tmp_path: Path) -> None:
+    recorded = dict.fromkeys(("bin/apt-get", "bin/update-rc.d", "bin/invoke-rc.d"), 'echo "$*" >>calls')
+    run_bootstrap(tmp_path, {"bin/id": "echo 0", "system": python("system"), **recorded}, "", "haproxy")
+    assert (tmp_path / "calls").read_text().endswith("--no-remove haproxy\nhaproxy disable\nhaproxy stop\n")
+
+
 def test_bootstrap_on_macos(tmp_path: Path) -> None:
     mac = {"bin/uname": "echo Darwin", "bin/sha256sum": "exit 127", "system": python("system")}
     assert "Creating .venv" in run_bootstrap(tmp_path, mac).stdout
@@ -113,16 +130,16 @@ def test_make_test_needs_no_containers_and_ends_with_pytest() -> None:
     assert stages[-1].split('"')[1].endswith("-")
     assert result.stdout.splitlines()[-1] == stages[-1]
     names = [line.split('"')[1] for line in stages]
-    assert names.index("yamllint") < names.index("Unit tests"), "fast checks must run before slow tests"
+    assert names.index("ruff") < names.index("Unit tests"), "fast checks must run before slow tests"
 
 
-CI_STAGES = ["lint", "unit", "integration-core", "molecule-ci", "plays-ci", "integration-extra"]
+CI_STAGES = ["check", "integration-core", "lint", "workloads", "molecule-ci", "plays-ci", "integration-extra"]
 
 
 def run_ci(directory: Path, recipe: str) -> subprocess.CompletedProcess[str]:
-    """Run .ci/run with a Makefile in which every stage has the given recipe, and `test` has its real prerequisites."""
+    """Run .ci/run with a Makefile in which every stage has the given recipe, and the two test targets have their real prerequisites."""
     shutil.copytree(ROOT / ".ci", directory / ".ci")
-    (test,) = re.findall(r"^test:.*", (ROOT / "Makefile").read_text(), re.MULTILINE)
+    test = "\n".join(re.findall(r"^test(?:-extra)?:.*", (ROOT / "Makefile").read_text(), re.MULTILINE))
     stages = " ".join(CI_STAGES)
     (directory / "Makefile").write_text(f".PHONY: test {stages}\n{test}\n{stages}:\n\t@{recipe}\n")
     return run(str(directory / ".ci/run"), env={"MAKEFLAGS": "--no-print-directory", "SPARK_HA_PYTHON": ""})
@@ -175,3 +192,11 @@ def test_a_lab_keeps_its_security_setting_until_it_is_changed_or_reset(tmp_path:
     ):
         assert run(*script, argument).returncode == code
         assert [yaml.safe_load(file.read_text())["cluster_secure"] for file in variables.iterdir()] == expected
+
+
+def test_try_next_shows_commands_of_the_tutorial_in_its_order() -> None:
+    result = run("scripts/next-steps", "inventory/lab", cwd=ROOT, env={"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"})
+    commands = re.findall(r"(?m)^    (.*)", result.stdout.partition("Try next")[2])
+    assert len(commands) > 5, result.stderr
+    tutorial = iter((ROOT / "docs/tutorial.md").read_text().splitlines())
+    assert [command for command in commands if command not in tutorial] == []

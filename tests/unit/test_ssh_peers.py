@@ -12,7 +12,6 @@ import pytest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import user_files
 
 NOBODY = pwd.getpwnam("nobody")
-as_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root to become another user")
 
 
 def test_a_file_is_private_and_replaced_atomically(tmp_path: Path) -> None:
@@ -26,13 +25,10 @@ def test_a_file_is_private_and_replaced_atomically(tmp_path: Path) -> None:
     assert user_files.read(tmp_path / "none") == ""
 
 
-@as_root
-def test_a_users_symlink_cannot_redirect_root(tmp_path_factory: pytest.TempPathFactory) -> None:
-    base = tmp_path_factory.getbasetemp()
-    for folder in (base, base.parent):
-        folder.chmod(0o711)
-    secret, home = tmp_path_factory.mktemp("root"), tmp_path_factory.mktemp("home")
-    secret.chmod(0o700)
+def test_a_users_symlink_cannot_redirect_root(other_users) -> None:
+    secret, home = other_users.directory / "root", other_users.directory / "home"
+    secret.mkdir(0o700)
+    home.mkdir()
     (secret / "shadow").write_text("secret")
     (secret / "shadow").chmod(0o600)
     os.chown(home, NOBODY.pw_uid, NOBODY.pw_gid)

@@ -5,9 +5,7 @@ from __future__ import annotations
 import base64
 import grp
 import json
-import os
 import pwd
-import subprocess
 from pathlib import Path
 from typing import Any
 
@@ -355,17 +353,12 @@ def test_a_removed_account_leaves_the_jobs_group_and_a_users_account_leaves_the_
     ]
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can read a file as another user")
-def test_readers_can_read_a_file_that_other_groups_cannot(tmp_path: Path) -> None:
-    group = next(group for group in grp.getgrall() if group.gr_gid)
-    plan = [files_plan.Wanted(tmp_path / "file", content="text", mode=0o640, readers=(group.gr_name,))]
-    tmp_path.chmod(0o755)
+def test_readers_can_read_a_file_that_other_groups_cannot(other_users) -> None:
+    group, file = next(group for group in grp.getgrall() if group.gr_gid), other_users.directory / "file"
+    plan = [files_plan.Wanted(file, content="text", mode=0o640, readers=(group.gr_name,))]
     assert files_plan.apply(plan, check=False).changed and not files_plan.apply(plan, check=False).changed
-
-    def reads(gid: int) -> bool:
-        return subprocess.run(["cat", "file"], cwd=tmp_path, user=54321, group=gid, extra_groups=[], check=False).returncode == 0
-
-    assert reads(group.gr_gid) and not reads(54321)
+    assert other_users.succeeds(54321, "cat", file, gid=group.gr_gid)
+    assert not other_users.succeeds(54321, "cat", file)
 
 
 @pytest.mark.parametrize("users", [{"shuffle": SUBMITTER}, {"eve": SUBMITTER | {"account": "spark-shuffle"}}])

@@ -14,7 +14,7 @@ import yaml
 from ansible_collections.spark_ha.standalone.plugins.modules import users_switch
 
 UID = 61004
-as_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can use other uids")
+as_root = pytest.mark.usefixtures("other_users")
 
 
 def account(home: Path, uid: int = UID) -> pwd.struct_passwd:

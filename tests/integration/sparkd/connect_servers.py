@@ -44,7 +44,7 @@ def client_python() -> Path:
     directory = Path(os.environ.get("SPARK_HA_CACHE") or Path.home() / ".cache" / "spark-ha") / "connect-client"
     if not (directory / "complete").exists():
         subprocess.run([sys.executable, "-m", "venv", directory], check=True)
-        subprocess.run([directory / "bin/python", "-m", "pip", "install", "--quiet", *CLIENT_PACKAGES], check=True)
+        subprocess.run([directory / "bin/python", "-m", "pip", "install", "--quiet", "--no-compile", *CLIENT_PACKAGES], check=True)
         (directory / "complete").touch()
     return directory / "bin/python"
 

@@ -58,10 +58,12 @@ def leads(cluster: LocalCluster, master: str) -> None:
 def kill_leader(cluster: LocalCluster) -> None:
     """Kill the leader and wait for the new leader."""
     before = leading(cluster).name
+    cluster.wait_standbys()
     cluster.kill(before)
     leads(cluster, next(master.name for master in cluster.ports.masters if master.name != before))
 
 
+@pytest.mark.core
 def test_an_application_survives_the_loss_of_the_only_master_in_its_url(
     home: Path, cluster: LocalCluster, tmp_path: Path, applications: list[Application]
 ) -> None:

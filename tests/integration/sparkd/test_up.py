@@ -64,6 +64,7 @@ def epoch_of(cluster: LocalCluster) -> object:
     return answer.body["epoch"]
 
 
+@pytest.mark.core
 def test_a_killed_leader_is_fenced_and_running_drivers_continue(cluster: LocalCluster, traces: Traces) -> None:
     driver = run_long(cluster, traces)
     with LeaderMonitor(cluster) as monitor:
@@ -91,6 +92,7 @@ def test_killing_a_standby_does_not_affect_the_leader(cluster: LocalCluster) -> 
     assert epoch_of(cluster) == epoch
 
 
+@pytest.mark.core
 def test_sigterm_hands_over(cluster: LocalCluster, traces: Traces) -> None:
     driver = run_long(cluster, traces)
     with LeaderMonitor(cluster) as monitor:
@@ -183,6 +185,7 @@ def test_a_driver_that_exits_while_there_is_no_leader_is_not_rerun(cluster: Loca
     assert sorted(traces.starts()) == ["bad", "good"]
 
 
+@pytest.mark.core
 def test_a_restarted_worker_adopts_its_drivers(cluster: LocalCluster, traces: Traces) -> None:
     drivers = [run_long(cluster, traces, name, supervise=supervise) for name, supervise in (("a", True), ("b", False))]
     for worker in pids(cluster, "worker"):
@@ -258,6 +261,7 @@ def test_a_new_leader_does_not_wait_for_a_dead_worker(cluster: LocalCluster, tra
     assert took < MISSED_S, "the leader waited for the dead worker"
 
 
+@pytest.mark.core
 def test_queued_drivers_keep_ids_and_order_and_run_once_through_failovers(cluster: LocalCluster, traces: Traces) -> None:
     blockers = [run_long(cluster, traces, f"block{number}", cores=4) for number in (1, 2)]
     queued = [cluster.submit(*traces.command(f"q{number}"), cores=4) for number in range(6)]

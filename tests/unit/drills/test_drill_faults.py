@@ -160,6 +160,8 @@ def test_throttled_process_is_mostly_paused_and_finally_resumed(tmp_path: Path) 
 
 def test_only_the_drivers_worker_is_killed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(steps_drivers, "_HERE", str(tmp_path / "here"))
+    (tmp_path / "sleep").symlink_to(shutil.which("true"))  # The script would wait 45 s for the driver's second start.
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
     ran, mark = tmp_path / "ran.jsonl", f"drill-mark-{os.getpid()}"
     at = scene(settings={**scene().settings, "ran_file": str(ran)})
     down = faults.hold_down(at, faults.WORKER, "b", "all")

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import argparse
 import json
-import os
 import pwd
 import socket
 import subprocess
 import sys
-import tempfile
 import threading
 from contextlib import ExitStack, closing
 from pathlib import Path
@@ -74,12 +72,11 @@ def test_zookeeper_is_polled_with_a_client_certificate(ca: Authority, access: Pa
         assert observer.ask_server("127.0.0.1", server.getsockname()[1], context) == {"mode": "leader", "zxid": "0x1"}
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can switch to another user")
-def test_the_observer_reads_root_only_credentials_and_then_switches_user(ca: Authority, access: Path) -> None:
+def test_the_observer_reads_root_only_credentials_and_then_switches_user(other_users, ca: Authority, access: Path) -> None:
     access.chmod(0o700)
-    with tempfile.TemporaryDirectory() as shared, serve(PAGE, server_context(ca.issue("server")), needs_token=True) as master:
-        Path(shared).chmod(0o777)
-        out = Path(shared, "observer.jsonl")
+    with serve(PAGE, server_context(ca.issue("server")), needs_token=True) as master:
+        other_users.directory.chmod(0o777)
+        out = other_users.directory / "observer.jsonl"
         options = [f"--master=a={master.endpoint}", f"--web-access={access}", "--user=nobody", f"--out={out}"]
         with subprocess.Popen([sys.executable, str(FILES / "observer.py"), *options, "--seconds=60"]) as process:
             while process.poll() is None and len(master.authorizations) < 3:

@@ -5,6 +5,7 @@ import sys
 from contextlib import AsyncExitStack, asynccontextmanager
 from pathlib import Path
 
+import jinja2
 import pytest
 from fake_launcher import serving
 from gateway_harness import GatewayHarness
@@ -12,6 +13,7 @@ from master_harness import ATTEMPT_S
 from peer_harness import peer_cluster
 
 from sparkd import audit
+from sparkd.http.ui import rendering
 
 HERE = Path(__file__).resolve().parent
 sys.path += [str(folder) for folder in sorted({test.parent for test in HERE.glob("*/test_*.py")})]
@@ -21,6 +23,15 @@ sys.path += [str(folder) for folder in sorted({test.parent for test in HERE.glob
 def fresh_audit_limits():
     """Keep the rejections of one test from suppressing those of the next."""
     audit._limits.clear()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def compile_templates_once(tmp_path_factory):
+    """Share the web UI's compiled templates between the tests. Compiling them takes most of the time of a short test."""
+    cache, create = jinja2.FileSystemBytecodeCache(tmp_path_factory.mktemp("templates")), rendering.Pages.environment.func
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(rendering.Pages.environment, "func", lambda self: create(self).overlay(bytecode_cache=cache))
+        yield
 
 
 @pytest.fixture

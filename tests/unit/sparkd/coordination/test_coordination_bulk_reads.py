@@ -28,7 +28,7 @@ def filled(monkeypatch: pytest.MonkeyPatch, sizes: list[int]) -> MemoryZooKeeper
         zookeeper.create(path)
     for number, size in enumerate(sizes):
         name = f"driver-{number:05}"
-        zookeeper.create(f"{PLACE.kind('driver')}/{name}", records.encode("driver", name, number + 1, b'{"x":"%b"}' % (b"x" * size)))
+        zookeeper.create(f"{PLACE.kind('driver')}/{name}", records.encode("driver", name, number + 1, b'{"x":%b1}' % (b" " * size)))
     return zookeeper
 
 

@@ -46,9 +46,9 @@ def delete_started(layout: Layout) -> None:
 
 
 async def running(layout: Layout) -> Run:
-    """Return a command that exits with code 5 once the file `go` exists."""
+    """Return a command that exits with code 5 once the file `go` exists. Its detached child lives as long as the shim."""
     run = Run(layout.attempt(ref()) / "1-1")
-    argv = ("/bin/sh", "-c", "setsid sleep 1000 & while [ ! -e go ]; do sleep 0.02; done; exit 5")
+    argv = ("/bin/sh", "-c", "setsid tail -f /dev/null --pid=$PPID & while [ ! -e go ]; do sleep 0.02; done; exit 5")
     directory = layout.process("driver-1", 1)
     assert await run.start(ShimSpec(argv, {"PATH": "/usr/bin:/bin"}, directory, 1000, 1, 1.0)) is None
     assert await run.find() is None

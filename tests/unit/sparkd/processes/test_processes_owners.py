@@ -8,11 +8,9 @@ import io
 import os
 import pwd
 import shutil
-import subprocess
-import tempfile
+import sys
 import time
 import zipfile
-from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
@@ -21,11 +19,13 @@ import pytest
 import spark_homes
 from fake_launcher import FakeLauncher
 from gateway_harness import BACKEND, LINES, described, submission
+from other_users import OtherUsers
 
 from sparkd.core.values import ApplicationDescription, DriverDescription, ProcessRef, ProcessReport, RunAs, Upload
 from sparkd.processes import cleanup, job_dirs, launcher_client, prepare, scratch, shuffle_files
 from sparkd.processes.active_process import ActiveProcess
 from sparkd.processes.files import Layout
+from sparkd.processes.launching import driver as driver_launch
 from sparkd.processes.launching import staging
 from sparkd.processes.launching.fetch_limits import FetchError
 from sparkd.processes.launching.launch import HostLaunchError, LaunchError
@@ -38,7 +38,7 @@ from sparkd.rpc.spark import messages as sm
 from sparkd.settings import SparkAuth, WorkerSettings
 from sparkd.spark_peers.descriptions import describe
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can run commands with other uids")
+pytestmark = pytest.mark.usefixtures("other_users")
 
 ALICE, BOB, SERVICE = 61001, 61002, 61003
 AS_ALICE = RunAs(str(ALICE), "the secret of alice")
@@ -82,20 +82,22 @@ class Host:
 
 
 @pytest.fixture
-def host(launcher: FakeLauncher, monkeypatch: pytest.MonkeyPatch) -> Iterator[Host]:
+def host(launcher: FakeLauncher, other_users: OtherUsers, monkeypatch: pytest.MonkeyPatch) -> Host:
     def entry(key: int | str) -> pwd.struct_passwd:
         uid = {str(uid): uid for uid in (ALICE, BOB)}[str(key)]
         return pwd.struct_passwd((str(uid), "x", uid, uid, "", f"/home/{uid}", "/bin/sh"))
 
     monkeypatch.setattr(pwd, "getpwnam", entry)
     monkeypatch.setattr(pwd, "getpwuid", entry)
-    with tempfile.TemporaryDirectory() as directory:  # Other accounts cannot enter tmp_path.
-        Path(directory).chmod(0o755)
-        yield Host(Path(directory), launcher)
+    # The worker prepares a driver by running its own Python and code in the owner's account.
+    code = other_users.copy(Path(driver_launch.__file__).parents[2])
+    monkeypatch.setattr(driver_launch, "__file__", str(code / "processes/launching/driver.py"))
+    monkeypatch.setattr(sys, "executable", other_users.python)
+    return Host(other_users.directory, launcher)
 
 
 def can(uid: int, script: str) -> bool:
-    return not subprocess.run(["sh", "-ec", script], user=uid, group=uid, extra_groups=[], cwd="/", capture_output=True).returncode
+    return OtherUsers.succeeds(uid, "sh", "-ec", script)
 
 
 def application(**command: object) -> ApplicationDescription:
