@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
 import json
 import os
 import signal
@@ -85,7 +86,10 @@ def status(settings: config.Config, as_json: bool) -> int:
             problem = str(error)
     place = next((number for number, latch in enumerate(line, 1) if held and latch.owner == held.session), None)
     if as_json:
-        latches = [{"name": latch.name, "owner": latch.owner, "czxid": latch.czxid} for latch in line]
+        live = {latch.owner for latch in line}
+        with contextlib.suppress(zk.Unavailable):  # An external ensemble may not allow the command cons.
+            live = live and zk.connected_sessions(connect)
+        latches = [{"name": latch.name, "owner": latch.owner, "czxid": latch.czxid, "connected": latch.owner in live} for latch in line]
         report = {"mode": settings.recovery_mode, "verdict": verdict, "place": place, "latches": latches, "problem": problem}
         print(json.dumps({**report, "masters": len(settings.masters), "record": asdict(held) if held else None}, indent=1))
         return 0

@@ -266,7 +266,9 @@ def test_hosts_that_left_a_group_or_run_other_daemons_join_temporary_groups() ->
     ("changed", "local", "ready"),
     [
         ({}, True, True),
-        ({"latches": [1]}, False, False),
+        ({"latches": [{}]}, False, False),
+        ({"latches": [{}, {"connected": False}]}, False, False),
+        ({"latches": [{}, {"connected": False}, {}]}, True, False),
         ({"place": None}, True, False),
         ({"place": None}, False, True),
         ({"verdict": "dead"}, True, False),  # The latch belongs to the previous process.
@@ -276,5 +278,5 @@ def test_hosts_that_left_a_group_or_run_other_daemons_join_temporary_groups() ->
     ],
 )
 def test_an_apache_standby_needs_a_latch(changed: dict, local: bool, ready: bool) -> None:
-    election = {"mode": "ZOOKEEPER", "masters": 3, "latches": [1, 2], "record": {"pid": 9}, "verdict": "process alive", "place": 2}
+    election = {"mode": "ZOOKEEPER", "masters": 3, "latches": [{}, {}], "record": {"pid": 9}, "verdict": "process alive", "place": 2}
     assert (safety.latch_problem(election | {"problem": ""} | changed, local) == "") == ready

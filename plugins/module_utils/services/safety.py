@@ -53,11 +53,12 @@ def latch_problem(election: Mapping[str, Any], local: bool) -> str:
     """
     if election["mode"] != "ZOOKEEPER":
         return ""
-    latches = len(election["latches"])
-    some_missing = latches < election.get("masters", 0)
-    own_missing = local and election["record"] and not (election["verdict"] == "process alive" and election["place"])
-    if latches < 2 or (some_missing and own_missing):
-        return str(election["problem"] or "the master has no latch in ZooKeeper")
+    # A latch outlives its master's connection until the session expires. Earlier releases report neither `connected` nor `masters`.
+    places = [place for place, latch in enumerate(election["latches"], 1) if latch.get("connected", True)]
+    some_missing = len(places) < election.get("masters", 0)
+    own_missing = local and election["record"] and not (election["verdict"] == "process alive" and election["place"] in places)
+    if len(places) < 2 or (some_missing and own_missing):
+        return str(election["problem"] or "the master has no latch, or no connection to ZooKeeper")
     return ""
 
 

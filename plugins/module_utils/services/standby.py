@@ -23,8 +23,8 @@ def problem(endpoint: str, timeout_s: float, latchkeeper: Sequence[str] = (), lo
         response = pages.get(endpoint, "/readyz", timeout_s, send_token=False)
     except pages.PageError as error:
         return str(error)
-    if response.status == HTTPStatus.SERVICE_UNAVAILABLE:
-        return f"{response.url} reports that the master is not in the election"
+    if response.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+        return f"{response.url} returned HTTP {response.status}, so the master is not in the election"
     # Only sparkd responds with JSON, because an Apache master has no such route.
     if response.body.startswith(b"{") or not latchkeeper:
         return ""

@@ -6,7 +6,8 @@
     unit: "{{ cluster_unit_latchkeeper }}"
     state: "{{ 'started' if _spark_master_keeps else 'absent' }}"
     watch: "{{ _spark_master_latchkeeper_stamp }}"
-    files: "{{ _spark_master_latchkeeper_paths if spark_daemons == 'sparkd' else [_spark_master_latchkeeper_unit_file] }}"
+    files: >-
+      {{ _spark_master_latchkeeper_paths if spark_daemons == 'sparkd' else [_spark_master_latchkeeper_unit_file, _spark_master_record] }}
 
 - name: Keep the cluster id and the epoch if the state store moves
   when: spark_daemons == 'sparkd'
