@@ -5,12 +5,14 @@ from __future__ import annotations
 import errno
 import os
 import pwd
+import shutil
 import subprocess
 import sys
 from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
+from integration.missing import missing
 from project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import ssh_files, user_files
@@ -52,6 +54,13 @@ assert first["changed"] and not second["changed"] and first["public_key"] == sec
 """
 
 
+@pytest.fixture
+def ssh_keygen() -> None:
+    if not shutil.which("ssh-keygen"):
+        missing("no ssh-keygen: install openssh-client")
+
+
+@pytest.mark.usefixtures("ssh_keygen")
 def test_a_home_that_root_cannot_enter(other_users, public_directory: Path) -> None:
     home = public_directory / "nfs/spark"
     home.mkdir(parents=True)
@@ -75,6 +84,7 @@ def test_an_upload_avoids_a_temporary_directory_that_root_cannot_enter() -> None
         assert upload_directory(action) == expected
 
 
+@pytest.mark.usefixtures("ssh_keygen")
 def test_the_first_key_in_a_shared_home_is_kept(tmp_path: Path) -> None:
     key, me = tmp_path / ".ssh/id_ed25519", pwd.getpwuid(os.getuid())
     ssh_user_key.create_key(me, key, "ed25519", "spark@a")
