@@ -121,8 +121,10 @@ def test_groups_of_the_example() -> None:
 
 def test_lab_computes_the_whole_list_of_masters_and_servers(tmp_path: Path) -> None:
     hosts = computed("lab", tmp_path)
-    assert {values["cluster_master_url"] for values in hosts.values()} == {"spark://spark82:7077,spark83:7077"}
-    assert {values["cluster_zookeeper_connect"] for values in hosts.values()} == {"spark82:2181,spark83:2181,spark84:2181"}
+    assert {values["cluster_master_url"] for values in hosts.values()} == {"spark://192.168.88.82:7077,192.168.88.83:7077"}
+    assert {values["cluster_zookeeper_connect"] for values in hosts.values()} == {
+        "192.168.88.82:2181,192.168.88.83:2181,192.168.88.84:2181"
+    }
     assert {host: (values["cluster_is_master"], values["cluster_is_worker"]) for host, values in hosts.items()} == {
         "spark82": (True, False),
         "spark83": (True, True),
@@ -133,7 +135,7 @@ def test_lab_computes_the_whole_list_of_masters_and_servers(tmp_path: Path) -> N
 def test_single_host_needs_no_ensemble(tmp_path: Path) -> None:
     hosts = computed("single", tmp_path)
     assert list(hosts) == ["spark81"]
-    assert hosts["spark81"]["cluster_master_url"] == "spark://spark81:7077"
+    assert hosts["spark81"]["cluster_master_url"] == "spark://192.168.81.81:7077"
     assert hosts["spark81"]["spark_recovery_mode"] == "FILESYSTEM"
     assert hosts["spark81"]["cluster_zookeeper_connect"] == ""
     assert hosts["spark81"]["cluster_ensemble"] == []

@@ -229,7 +229,9 @@ def _validate_handover(report: Mapping[str, Any]) -> None:
     if not report["leader"]:
         raise Refusal(f"there is not exactly one leader: {report['verdict']}")
     if not report["standbys"]:
-        raise Refusal(f"no standby is available to take over from {report['leader']}: run ansible-playbook playbooks/start.yml")
+        raise Refusal(
+            f"no standby is available to take over from {report['leader']}; for the cause, run ansible-playbook playbooks/status.yml"
+        )
     ensemble = report["ensemble"]
     if ensemble and ensemble["checked"] and not ensemble["quorum"]:
         raise Refusal("the ensemble has no quorum, so no leader can be elected: run ansible-playbook playbooks/status.yml")
