@@ -287,6 +287,17 @@ def test_a_failed_injection_aborts_the_drill_and_still_cleans_up(harness: Harnes
     assert done.of("drill_collect")
 
 
+@pytest.mark.parametrize("lab_fault", [False, True])
+def test_the_controller_needs_sudo_only_after_a_lab_fault(harness: Harness, monkeypatch: pytest.MonkeyPatch, lab_fault: bool) -> None:
+    monkeypatch.setenv("USER", "ada")
+    harness.variables |= {"ansible_become_exe": "/bin/false", "ansible_become_user": "other"}
+    if lab_fault:
+        (harness.folder / "lab.faults").mkdir()
+    done = harness.drill("leader_kill", "--check", _drill_lab_dir=str(harness.folder / "lab"))
+    assert bool(done.of("drill_fault", here="localhost")) != lab_fault, done.output
+    assert "undefined" not in done.output
+
+
 def test_an_observer_host_failure_is_reported(harness: Harness) -> None:
     harness.answers([({"module": "host_files", "here": "c"}, {"failed": True, "msg": "no space left on device"})])
     done = harness.drill("leader_kill")

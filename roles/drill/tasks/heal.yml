@@ -11,7 +11,8 @@
     directory: "{{ _drill_lab_dir }}"
     timer: process
   vars:
-    ansible_become: "{{ _drill_lab_become }}"
+    # The first lab fault creates this directory. Until then, drills and handovers need no sudo on the controller.
+    ansible_become: "{{ _drill_lab_become and (_drill_lab_dir ~ '.faults') is exists }}"
   delegate_to: localhost
   run_once: true
   register: __drill_lab_healed

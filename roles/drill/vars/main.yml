@@ -31,8 +31,9 @@ _drill_wanted:
 _drill_go: "{{ __drill_plan.go | default(false) and not ansible_check_mode }}"
 # The failed task's name and error message, for use in a rescue block. If the task had a loop, the message comes from its last item.
 _drill_failure: >-
-  {{ ansible_failed_task.name }}: {{ (ansible_failed_result.results | default([ansible_failed_result], true) | last).msg
-                                     | default('failed', true) }}
+  {{ ansible_failed_task.name ~ ': '
+     ~ (ansible_failed_result.results | default([ansible_failed_result], true) | last).msg | default('failed', true)
+     if ansible_failed_task is defined else 'a task that runs once for all hosts has failed' }}
 _drill_seat_facts: "{{ hostvars[__drill_plan.plan.seat] }}"
 # The reasons for aborting the drill, each prefixed with its host.
 _drill_problems: >-

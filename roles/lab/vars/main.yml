@@ -26,8 +26,8 @@ _lab_network: "spark-ha-{{ lab_name }}"
 _lab_other_way: >-
   You can also deploy to real hosts without a lab: copy inventory/example and run `ansible-playbook -i inventory/yours site.yml`.
 _lab_no_root: >-
-  The lab needs root or sudo, because only root's podman containers get reachable addresses. If sudo needs a password, run make in a
-  terminal, or pass -K to ansible-playbook.
+  The lab needs root or sudo on this machine, because only root's podman containers get reachable addresses. If sudo needs a password,
+  run make in a terminal, or pass -K to ansible-playbook.
   {{ _lab_other_way }}
 _lab_no_dpkg: >-
   The lab needs podman from Debian 12, Debian 13 or Ubuntu 24.04, and this machine has no dpkg. {{ _lab_other_way }}
