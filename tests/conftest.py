@@ -11,6 +11,7 @@ from contextlib import AbstractAsyncContextManager, AsyncExitStack
 from pathlib import Path
 
 import pytest
+import yaml
 from hypothesis import HealthCheck, settings
 from yaml.constructor import SafeConstructor
 
@@ -26,6 +27,8 @@ os.environ["ANSIBLE_COLLECTIONS_PATH"] = str(ROOT / "collections")
 
 # The argument specifications tag computed defaults.
 SafeConstructor.add_constructor("!unsafe", SafeConstructor.construct_scalar)
+# Many tests parse these specifications, and the C parser is much faster.
+yaml.SafeLoader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 # Each pass of the garbage collector looks at thousands of collected tests.
 gc.set_threshold(50_000)
@@ -33,6 +36,11 @@ gc.set_threshold(50_000)
 # How long an example takes says how busy the machine is, nothing of what is tested.
 settings.register_profile("spark-ha", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("spark-ha")
+
+
+def pytest_collection_finish() -> None:
+    """Exclude the collected tests from garbage collection."""
+    gc.freeze()
 
 
 @pytest.hookimpl(tryfirst=True)

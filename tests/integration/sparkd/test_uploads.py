@@ -6,7 +6,6 @@ import subprocess
 import sys
 import tarfile
 
-import pytest
 from cluster_helpers import leading
 from pyspark_apps import spark_home
 from secure_web import SecureWeb
@@ -36,7 +35,6 @@ def inspect():
 EXPECTED = '{"driver": ["2.0", "extra", "rows", "packed"], "config": 7, "executor": ["2.0", "extra", "rows", "packed"]}\n'
 
 
-@pytest.mark.core
 def test_a_project_runs_after_the_leaders_host_is_lost(tmp_path):
     files = {"my project/main.py": PROGRAM, "my project/local/job.py": MODULE, "my project/stdout": "7", "my project/r.txt": "dependency"}
     files |= {"table.csv": "rows", "extra.py": "NAME = 'extra'", "on-workers/dependency.py": "VERSION = '1.0'"}
