@@ -44,7 +44,10 @@ class Masters:
             self.run(running.close())
         self.loop.call_soon_threadsafe(self.loop.stop)
         self._thread.join(10)
-        self.loop.close()
+        # The runner cancels the remaining requests and closes the loop. Otherwise they would log errors during a later test.
+        runner = asyncio.Runner(loop_factory=lambda: self.loop)
+        runner.get_loop()
+        runner.close()
 
     def __getitem__(self, index: int) -> FakeMaster:
         return self.daemons[index]
