@@ -44,6 +44,20 @@ def marked_processes():
     return found
 
 
+def kill(pids):
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
+
+
+@pytest.fixture
+def orphans():
+    """Kill the remaining processes of a test that orphans processes on purpose."""
+    earlier = marked_processes()
+    yield
+    kill(marked_processes().keys() - earlier.keys())
+
+
 @pytest.fixture(scope="session", autouse=True)
 def temporary_directory(tmp_path_factory):
     """Give programs a TMPDIR that all users can write to. After the last test, kill and report leftover processes, and remove it."""
@@ -56,9 +70,7 @@ def temporary_directory(tmp_path_factory):
         deadline = time.monotonic() + GRACE_S
         while (left := marked_processes()) and time.monotonic() < deadline:
             time.sleep(0.1)
-        for pid in left:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGKILL)
+        kill(left)
         if left:
             pytest.fail("\n".join(sorted(left.values())), pytrace=False)
 

@@ -310,6 +310,7 @@ def test_a_long_output_is_cut_and_a_child_in_the_background_is_not_waited_for(ho
     os.kill(child, signal.SIGKILL)
 
 
+@pytest.mark.usefixtures("orphans")
 def test_a_detached_process_rolls_back_after_its_caller_is_killed(host: Host) -> None:
     """The module's whole session is killed during the injection, so only the timer can roll back the fault."""
     slow = [["touch", host.path("kill")], ["sleep", "20"]]
@@ -346,6 +347,7 @@ def test_a_running_rollback_is_allowed_to_finish(host: Host) -> None:
     assert (host.books / "undone").read_text() == "x\n"
 
 
+@pytest.mark.usefixtures("orphans")
 def test_the_rollback_runs_after_ansible_is_killed(host: Host, tmp_path: Path) -> None:
     """Ansible is killed while the fault is active, as by `kill -9` or a power failure of the controller."""
     broken = [["touch", host.path("kill")], ["sleep", "20"]]

@@ -28,7 +28,7 @@ from cluster_helpers import leading
 from ensemble import Ensemble
 from kazoo.client import KazooClient
 from kazoo.security import make_digest_acl
-from polling import until
+from polling import is_running, until
 
 from sparkd.client.rest import Client, Refused
 from sparkd.coordination import records
@@ -215,6 +215,17 @@ def test_corrupt_files_in_a_recovery_directory_are_quarantined_and_reported(clus
         assert all(driver in page(f"http://127.0.0.1:{leader.web}/") for driver in damage)
 
 
+@pytest.fixture
+def faketime_files() -> Iterator[None]:
+    """Remove the shared memory that libfaketime leaves when a process is killed. The names end with the process's PID."""
+    earlier = set(Path("/dev/shm").glob("*faketime_*"))
+    yield
+    for path in set(Path("/dev/shm").glob("*faketime_*")) - earlier:
+        if not is_running(int(path.name.rpartition("_")[2])):
+            path.unlink()
+
+
+@pytest.mark.usefixtures("faketime_files")
 def test_wall_clock_jumps_affect_neither_the_leader_nor_drivers(tmp_path: Path) -> None:
     library = next(iter([*Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")]), None)
     if library is None:

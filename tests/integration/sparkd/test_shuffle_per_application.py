@@ -43,7 +43,7 @@ def service(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
         (root / "secrets" / app).write_text(f"secret of {app}\n{root / app}")
         blocks(root / app / "blocks")
     properties = cipher_properties(SparkAuth("", "ctr")) | {"spark.shuffle.service.port": port, "spark.local.dir": root}
-    options = " ".join((JAVA, *(f"-D{key}={value}" for key, value in properties.items())))
+    options = " ".join((JAVA, f"-Djava.io.tmpdir={root}", *(f"-D{key}={value}" for key, value in properties.items())))
     environment = {**os.environ, "SPARK_HOME": str(home), "SPARK_CONF_DIR": str(root), "JAVA_TOOL_OPTIONS": options}
     environment |= dict(re.findall(r"(?m)^Environment=(JDK_JAVA_OPTIONS)=(.*)", UNIT.read_text()))
     command = [home / "bin/spark-class", "org.codehaus.janino.SimpleCompiler", SOURCE, "PerAppShuffle", root / "secrets"]

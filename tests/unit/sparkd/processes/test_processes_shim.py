@@ -287,16 +287,16 @@ def test_preforked_shim_waits_for_its_spec_and_is_used_once(tmp_path: Path) -> N
 
 @pytest.mark.parametrize(
     ("behaviour", "output"),
-    [("exec sleep 20", "the shim did not start within 0.2 s"), ("exec 3<&0; sleep 20 & exit 0", "started")],  # fd 3 keeps stdin open.
+    [("sleep 20", "the shim did not start within 0.2 s"), ("exec 3<&0; sleep 20 & exit 0", "started")],  # fd 3 keeps stdin open.
 )
-def test_unresponsive_shim_times_out(request, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, behaviour: str, output: str) -> None:
+@pytest.mark.usefixtures("orphans")
+def test_unresponsive_shim_times_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, behaviour: str, output: str) -> None:
     """A shim that hangs before it detaches is killed. After detaching it may still start the command, so its files decide."""
 
     def silent() -> subprocess.Popen[bytes]:
         pipe = subprocess.PIPE
         taken = subprocess.Popen(["/bin/sh", "-c", behaviour], stdin=pipe, stdout=pipe, bufsize=0, start_new_session=True)
         if output == "started":
-            request.addfinalizer(lambda: os.killpg(taken.pid, signal.SIGKILL))
             taken.wait()  # Let the shim detach before the timeout starts.
         return taken
 
