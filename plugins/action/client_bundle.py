@@ -78,7 +78,7 @@ class ActionModule(HostAction):
         if secure:
             files |= self._certificates(name, existing, submits)
         python, environment, packages = self._python() if submits else ("", "", {})
-        properties = settings.properties(variables, granted.secret, "driver.p12" in files, environment, packages)
+        properties = settings.properties(variables, granted.secret, "driver.p12" in files, environment, packages, granted.user is not None)
         templates = [*TEMPLATES, *([PROXY_UNIT] if "token" in files and submits else []), *([PYTHON_CHECK] if python else [])]
         if environment:
             files[REQUIREMENTS] = "".join(f"{package}=={version}\n" for package, version in packages.items()).encode()

@@ -14,7 +14,12 @@ BUNDLE = "${env:SPARK_CONF_DIR}"
 
 
 def properties(
-    variables: Mapping[str, Any], secret: str, has_key_store: bool, environment: str = "", packages: Iterable[str] = ()
+    variables: Mapping[str, Any],
+    secret: str,
+    has_key_store: bool,
+    environment: str = "",
+    packages: Iterable[str] = (),
+    separate_users: bool = False,
 ) -> dict[str, str]:
     """Return the properties of spark-defaults.conf. `secret` is Spark's secret, or empty for an open cluster or a viewer.
 
@@ -32,9 +37,11 @@ def properties(
     if variables["spark_shuffle_service"]:
         found |= {"spark.shuffle.service.enabled": True, "spark.shuffle.service.port": variables["spark_shuffle_port"]}
     if secret:
-        found |= spark_security.auth_properties(secret, variables["spark_auth_cipher"]) | spark_security.port_properties(variables)
         # Without a key store, a driver's web UI would be open to everyone.
         ui = spark_security.ui_properties(variables, f"{BUNDLE}/driver.p12", f"{BUNDLE}/ca.p12")
-        found |= ui if has_key_store else {"spark.ui.enabled": False}
+        found |= spark_security.job_properties(variables, secret, ui if has_key_store else {"spark.ui.enabled": False}, separate_users)
+        # The defaults of the role spark are not defined in this play, and a lookup would fail the task.
+        if separate_users and "spark_defaults" in set(variables):
+            found |= {key: value for key, value in written(variables["spark_defaults"]).items() if key in spark_security.PRIVATE_OUTPUT}
     result: dict[str, str] = with_redaction(written(found) | written(variables["client_spark_defaults"]))
     return result

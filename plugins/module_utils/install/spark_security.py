@@ -102,20 +102,22 @@ def ui_properties(variables: Variables, key_store: str, trust_store: str) -> dic
     return {"spark.ui.reverseProxy": True} | {UI_TLS + name: value for name, value in tls.items()}
 
 
+def job_properties(variables: Variables, secret: str, ui: dict[str, Any], separate_users: bool) -> dict[str, Any]:
+    """Return a job's security properties, on the hosts or in a client bundle. `ui` has the properties of the job's web UI."""
+    auth = auth_properties(secret, variables["spark_auth_cipher"])
+    return auth | port_properties(variables) | ui | (PRIVATE_OUTPUT if separate_users else {})
+
+
 def application_properties(variables: Variables) -> dict[str, Any]:
     """Return the properties that a secure cluster adds to spark-defaults.conf."""
     separate = has_separate_users(variables)
     key_store = variables["cluster_application_key_store" if separate else "cluster_host_key_store"]
-    auth = auth_properties(variables["__sparkd_secrets"]["spark"], variables["spark_auth_cipher"])
+    ui = ui_properties(variables, key_store, variables["cluster_web_trust_store"])
+    properties = job_properties(variables, variables["__sparkd_secrets"]["spark"], ui, separate)
     if separate:
         # spark-env.sh adds each user's own secret. Without a secret, a driver fails before it opens a port.
-        del auth["spark.authenticate.secret"]
-    return (
-        auth
-        | port_properties(variables)
-        | ui_properties(variables, key_store, variables["cluster_web_trust_store"])
-        | (PRIVATE_OUTPUT if separate else {})
-    )
+        del properties["spark.authenticate.secret"]
+    return properties
 
 
 def daemon_properties(variables: Variables) -> dict[str, Any]:

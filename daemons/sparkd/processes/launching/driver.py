@@ -83,6 +83,8 @@ async def prepare(request: Request) -> tuple[launch.Launch, Path | None]:
         # A submission may come without the cluster's spark-defaults.conf, or may override its pattern.
         pattern = await asyncio.to_thread(redaction_pattern, description.properties, defaults.get(REDACTION_KEY))
         description, command = launch.with_properties(description, command, {REDACTION_KEY: pattern})
+        if place.as_owner:
+            description, command = security.with_private_output(description, command, defaults)
     path = await fetch(description.resource, directory, hadoop=hadoop) if description.resource else None
     if description.kind != "command":
         await staging.with_files(description, directory, hadoop)

@@ -26,6 +26,8 @@ PORT_KEYS = frozenset(
 )
 #: The properties that a secure host decides if its spark-defaults.conf sets them.
 OPTIONAL_KEYS = PORT_KEYS | {"spark.ui.reverseProxy"}
+#: Hadoop ignores the process's umask. Without this property, every account can read a job's output.
+UMASK_KEY = "spark.hadoop.fs.permissions.umask-mode"
 
 
 def authenticates(java_options: Sequence[str]) -> bool:
@@ -77,6 +79,16 @@ def with_host_settings(
     if command is not None:
         command = replace(command, java_opts=tuple(option for option in command.java_opts if kept(_key(option))))
     return with_properties(description, command, own)
+
+
+def with_private_output(
+    description: DriverDescription, command: Command | None, defaults: Mapping[str, str]
+) -> tuple[DriverDescription, Command | None]:
+    """Return a separate user's driver with this host's umask for Hadoop, unless the submission sets a umask."""
+    options = description.java_options if command is None else command.java_opts
+    if UMASK_KEY in (*description.properties, *map(_key, options)):
+        return description, command
+    return with_properties(description, command, {UMASK_KEY: defaults.get(UMASK_KEY, "077")})
 
 
 def _key(option: str) -> str:
