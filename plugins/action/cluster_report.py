@@ -16,6 +16,7 @@ from ansible.utils.color import stringc
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import reachability
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import NO_PYTHON, Cluster, Host, judge, lacks_python
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security import PROTECTIONS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import in_one_line
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
@@ -94,7 +95,8 @@ def _hosts(variables: Mapping[str, Any], wanted: Sequence[str]) -> tuple[list[Ho
             response = registered["__preflight_host"]
             skipped.append(name)
         if response.get("probe") is not None and not response.get("unreachable"):
-            hosts.append(Host(name, groups, response["probe"], address=_address(known)))
+            unset = frozenset(variable for variable in PROTECTIONS if variable not in registered)
+            hosts.append(Host(name, groups, response["probe"], address=_address(known), unset=unset))
         else:
             error = NO_PYTHON if lacks_python(response) else in_one_line(str(response.get("msg", "")))[:400]
             hosts.append(Host(name, groups, None, error, _address(known), name in in_run))

@@ -43,7 +43,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         if arguments.pop("from_inventory", False):
             if "profiles" not in variables.get("__preflight_inventory", {}):
                 raise AnsibleActionFail("The inventory has not been validated. Run the role preflight with tasks_from: inventory first.")
-            required = requirements_of(variables["__preflight_inventory"], variables["inventory_hostname"])
+            required = requirements_of(variables["__preflight_inventory"], self._task.delegate_to or variables["inventory_hostname"])
             if arguments.get("security_only"):
                 arguments, required = {"security": required["security"]}, {}
             else:
@@ -57,7 +57,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 result |= self._check_external_ensemble(required, variables)
         except (AnsibleError, ValueError) as error:
             result |= {"unreached": isinstance(error, AnsibleConnectionFailure), "trouble": _one_line(str(error))}
-        if result.get("unreached") and is_plain_worker(variables["group_names"]):
+        if self._task.delegate_to:
+            result.pop("ansible_facts", None)  # Ansible would assign these facts to the original host.
+        elif result.get("unreached") and is_plain_worker(variables["group_names"]):
             return {"changed": False, "unreachable": True, "dropped": True, "msg": result["trouble"]}
         return result
 

@@ -65,6 +65,9 @@ class ActionModule(DocumentedAction):
             ]
             facts = {host: probe["facts"] for host, probe in probed.items()}
             problems += [*security.evaluate(needs, facts), *port_ranges.evaluate(needs, facts), *preflight_connect.evaluate(needs, facts)]
+            # The missing variable also causes other problems, whose advice would mislead.
+            if forgotten := security_switch.forgotten(needs, _excluded_masters(variables) | _probed_masters(variables) | facts):
+                return _report(forgotten, probes)
             switch = security_switch.find(needs, _probed_masters(variables) | facts)
             if switch:
                 problems += security_switch.check(switch, needs, facts, _scope(needs, remaining, variables, bool(accepted)))
@@ -99,6 +102,11 @@ def _probed_masters(variables: Mapping[str, Any]) -> dict[str, Mapping[str, Any]
     masters = variables["groups"].get("spark_masters", ())
     probes = {host: variables["hostvars"].raw_get(host).get("__preflight_master", {}) for host in masters}
     return {host: probe["facts"] for host, probe in probes.items() if "facts" in probe}
+
+
+def _excluded_masters(variables: Mapping[str, Any]) -> dict[str, Mapping[str, Any]]:
+    """Return the measurements of the masters that --limit excludes."""
+    return {probe["item"]: probe["facts"] for probe in variables.get("__preflight_excluded", {}).get("results", ()) if "facts" in probe}
 
 
 def _scope(needs: Mapping[str, Any], probes: Mapping[str, Any], variables: Mapping[str, Any], accepted: bool) -> security_switch.Run:

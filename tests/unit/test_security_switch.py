@@ -144,3 +144,22 @@ def test_a_switch_keeps_the_daemons_and_the_state_store(
     needs, facts = cluster(tmp_path, SECURE | variables, m=OPEN_FILES | MASTER | place)
     facts["m"]["daemons"] = {"spark-master.service": running}
     assert [text in problem.problem for problem in security_switch.check(ON, needs, facts, Run())] == ([True] if text else [])
+
+
+@pytest.mark.parametrize(
+    ("variables", "files", "expected"),
+    [
+        (OPEN, SECURE_FILES, ["cluster_secure"]),
+        (OPEN, USERS_FILES | UNFINISHED, ["cluster_secure"]),
+        (SECURE, USERS_FILES, ["spark_separate_users"]),
+        (OPEN, OPEN_FILES | {"/etc/zookeeper/zoo.cfg": security_probe.ZOOKEEPER_TLS}, ["zookeeper_tls"]),
+        (OPEN | {"cluster_secure": "false"}, USERS_FILES, []),
+        (SECURE | {"spark_separate_users": False}, USERS_FILES, []),
+        (OPEN | {"cluster_secure": True}, SECURE_FILES, []),
+        (OPEN, OPEN_FILES, []),
+        (USERS, USERS_FILES, []),
+    ],
+)
+def test_only_an_explicit_false_turns_a_protection_off(tmp_path, variables, files, expected):
+    problems = security_switch.forgotten(*cluster(tmp_path, variables, m=files | MASTER, w={}))
+    assert [problem.variable for problem in problems if not problem.warning] == expected

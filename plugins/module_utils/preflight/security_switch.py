@@ -14,6 +14,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import applications
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.security_probe import fingerprint
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
 
 #: Host -> its requirements from the inventory, or its measurements.
 ByHost = Mapping[str, Mapping[str, Any]]
@@ -52,6 +53,7 @@ def request(inventory: Inventory, host: str) -> dict[str, Any]:
     secure = bool(as_bool(get("cluster_secure", False)))
     return {
         "secure": secure,
+        "unset": [name for name in security.PROTECTIONS if name not in inventory.given[host]],
         "users": secure and bool(as_bool(get("spark_separate_users", False))),
         "account": {"name": str(get("spark_master_user")), "id": as_int(get("spark_master_uid"))} if secure and master else {},
         "zookeeper_tls": bool(as_bool(get("zookeeper_tls", False))),
@@ -75,6 +77,19 @@ def _store(inventory: Inventory, host: str) -> str:
     # A switch cannot move a mount point, so a shared directory must keep its path even if that is the default.
     fixed = "spark_recovery_directory" in inventory.given[host] or as_bool(get("spark_recovery_shared", False))
     return f"{mode} {get('spark_recovery_directory')}" if mode == "FILESYSTEM" and fixed else mode
+
+
+def forgotten(needs: ByHost, facts: ByHost) -> list[Problem]:
+    """Return a problem for each unset variable whose default would turn off a protection of the deployed hosts."""
+    hosts: dict[str, list[str]] = {}
+    for host, found in facts.items():
+        if (state := found.get("security")) and needs.get(host):
+            wanted = needs[host]["security"]
+            deployed = [name for name, key in zip(security.PROTECTIONS, ("secure", "users", "zookeeper_tls"), strict=True) if state[key]]
+            if name := security.forgotten(deployed, wanted["unset"], wanted["secure"]):
+                hosts.setdefault(name, []).append(host)
+    problem = "The cluster was deployed with this setting on, and the default would turn it off."
+    return [Problem(tuple(names), name, "not set", problem, f"{security.SET_EXPLICITLY.format(name)}.") for name, names in hosts.items()]
 
 
 def find(needs: ByHost, facts: ByHost) -> Switch | None:

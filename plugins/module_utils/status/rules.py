@@ -41,6 +41,7 @@ class Host:
     """An inventory host with its groups and its probe result. If the probe failed, ``probe`` is None and ``error`` has the reason.
 
     ``address`` is the name under which the leader lists the host's worker. ``asked`` is false if --limit excludes the host.
+    ``unset`` has the variables of security.PROTECTIONS that the run does not set for the host.
     """
 
     name: str
@@ -49,6 +50,7 @@ class Host:
     error: str = ""
     address: str = ""
     asked: bool = True
+    unset: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -153,6 +155,7 @@ def judge(cluster: Cluster, inventory: Sequence[Host], now_s: float = 0.0) -> di
     _check_enabled(hosts, found)
     _check_verification(hosts, found)
     _check_pythons(hosts, found)
+    _check_forgotten(cluster, hosts, found)
     _check_unfinished(probes, found)
     found.warnings += last_backup.warnings(probes.values(), now_s)
     page = _part(leader, "master") if leader else {}
@@ -214,6 +217,17 @@ def _check_security(cluster: Cluster, probes: Mapping[str, Mapping[str, Any]], n
             f"cluster_secure is false, but there are certificates on {_some(secured)}, so services that require TLS may appear to be down. "
             "Set cluster_secure: true, or run site.yml to turn security off"
         )
+
+
+def _check_forgotten(cluster: Cluster, hosts: Sequence[Host], found: _Findings) -> None:
+    """Record a security variable that the run lacks. Probes without credentials fail, so their findings are removed."""
+    names = (security.forgotten(host.probe.get("protections", ()), host.unset, cluster.secure) for host in hosts if host.probe)
+    if name := next(filter(None, names), ""):
+        if not cluster.secure:
+            found.problems[:] = [problem for problem in found.problems if problem.code == "host_lost"]
+            found.warnings.clear()
+        message = f"{name} is not set, but the cluster was deployed with {name}: true"
+        found.problems.insert(0, Problem("variable_missing", "", message, security.SET_EXPLICITLY.format(name)))
 
 
 def _check_unfinished(probes: Mapping[str, Mapping[str, Any]], found: _Findings) -> None:

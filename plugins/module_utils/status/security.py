@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
@@ -14,6 +14,9 @@ Probes = Mapping[str, Mapping[str, Any]]
 #: A certificate that is due for renewal causes a warning during its last WARNING_S seconds.
 WARNING_S = 30 * 86400
 RENEW = "run ansible-playbook site.yml; if the inventory supplies the certificate, replace it first"
+#: The variables that only an explicit false may turn off.
+PROTECTIONS = ("cluster_secure", "spark_separate_users", "zookeeper_tls")
+SET_EXPLICITLY = "pass the missing -e option or group_vars file, or set {0}: true. To turn the setting off, set {0}: false"
 SERVICES = {
     "master": "the master's web UI",
     "rest": "the REST API",
@@ -21,6 +24,13 @@ SERVICES = {
     "history": "the history server",
     "zookeeper": "the ZooKeeper server",
 }
+
+
+def forgotten(deployed: Collection[str], unset: Collection[str], secure: bool) -> str:
+    """Return the variable whose default would turn off a deployed protection, or "". ``secure`` is this run's cluster_secure."""
+    # An explicit `cluster_secure: false` also turns off the two settings that depend on it.
+    name = "spark_separate_users" if secure else "cluster_secure" if "cluster_secure" in deployed else "zookeeper_tls"
+    return name if name in deployed and name in unset else ""
 
 
 def _earliest(probes: Probes) -> Iterator[tuple[str, Mapping[str, Any]]]:

@@ -10,6 +10,19 @@
   check_mode: false
   tags: [always]
 
+# New hosts alone do not show whether the cluster is secure.
+- name: Read the security settings of the masters that --limit excludes
+  preflight_host:
+    from_inventory: true
+    security_only: true
+  delegate_to: "{{ item }}"
+  loop: "{{ groups['spark_masters'] | reject('in', ansible_play_hosts_all) if ansible_limit is defined else [] }}"
+  register: __preflight_excluded
+  run_once: true
+  become: true
+  check_mode: false
+  tags: [always]
+
 - name: Validate the hosts
   preflight_verdict:
     max_unreachable_workers: "{{ preflight_max_unreachable_workers }}"
