@@ -20,6 +20,19 @@ from typing import Any
 
 from sparkd.processes import launcher
 
+JOBS_GROUP, JOBS_GID = "jobs", 61000
+#: The files of a new memory cgroup, by cgroup version.
+MEMORY_FILES = {
+    1: {
+        **dict.fromkeys(("memory.limit_in_bytes", "memory.memsw.limit_in_bytes", "memory.swappiness", "cgroup.event_control"), ""),
+        **{"memory.oom_control": "oom_kill 0", "memory.max_usage_in_bytes": "0", "memory.stat": "rss 0\nshmem 0"},
+    },
+    2: {
+        **dict.fromkeys(("memory.max", "memory.swap.max", "memory.oom.group"), ""),
+        **{"memory.events": "oom 0\noom_kill 0", "memory.peak": "0", "memory.stat": "anon 0\nshmem 0", "cpu.stat": "usage_usec 0"},
+    },
+}
+
 
 @dataclass
 class FakeLauncher:
@@ -42,14 +55,15 @@ class FakeLauncher:
 
 
 @contextlib.contextmanager
-def serving() -> Iterator[FakeLauncher]:
+def serving(cgroup_version: int = 0, umask: int = -1) -> Iterator[FakeLauncher]:
+    """Run a launcher. With `cgroup_version`, it serves one command with the real `Limits` and an imitated cgroup file system."""
     with tempfile.TemporaryDirectory(prefix="launcher") as directory, socket.socket(socket.AF_UNIX) as listener:
         Path(directory).chmod(0o711)
         for name, text in {"memory.stat": "anon 0\nshmem 0", "cpu.stat": "usage_usec 0", "oom": ""}.items():
             Path(directory, name).write_text(text)
         listener.bind(f"{directory}/socket")
         listener.listen(64)
-        server = subprocess.Popen([sys.executable, __file__, directory], stdin=listener.fileno())
+        server = subprocess.Popen([sys.executable, __file__, directory, str(cgroup_version)], stdin=listener.fileno(), umask=umask)
         try:
             yield FakeLauncher(f"{directory}/socket")
         finally:
@@ -57,7 +71,50 @@ def serving() -> Iterator[FakeLauncher]:
             server.wait()
 
 
-def _serve(link: socket.socket, directory: str) -> None:
+def imitate_cgroups(root: Path, version: int, patch=setattr) -> None:
+    """Put this process into the cgroup /unit of a directory that follows the kernel's rules for files, controllers and processes."""
+    read, mkdir, owner = launcher.read, os.mkdir, os.geteuid()
+
+    def create(directory: Path, files: dict[str, str]) -> None:
+        for name, text in files.items():
+            (directory / name).write_text(text)
+
+    def create_cgroup(path: str) -> None:
+        mkdir(path)
+        has_memory = version == 1 or "+memory" in Path(path).with_name("cgroup.subtree_control").read_text()
+        create(Path(path), {"cgroup.procs": ""} | (MEMORY_FILES[version] if has_memory else {}))
+
+    def write(path: str, value: object) -> None:
+        file = Path(path)
+        if not file.exists() or os.geteuid() != owner:
+            raise PermissionError(path)
+        if file.name == "cgroup.subtree_control" and file.with_name("cgroup.procs").read_text():
+            raise OSError("the cgroup has processes")
+        if file.name == "cgroup.procs":
+            value = value or os.getpid()
+            for other in root.rglob(file.name):
+                if other.read_text() == str(value):
+                    other.write_text("")
+        file.with_name("new").write_text(str(value))
+        file.with_name("new").replace(file)
+
+    for name in ("cpu/unit", "memory/unit") if version == 1 else ("unit",):
+        (root / name).mkdir(parents=True, exist_ok=True)
+    v2 = {
+        "cgroup.controllers": "cpu memory",
+        "unit/cgroup.procs": str(os.getpid()),
+        "unit/cgroup.subtree_control": "",
+        "unit/cpu.weight": "",
+    }
+    create(root, v2 if version == 2 else {"cpu/unit/cpu.shares": ""})
+    membership = "0::/unit\n" if version == 2 else "3:memory:/unit\n2:cpu,cpuacct:/unit\n1:name=systemd:/unit\n0::/\n"
+    patch(launcher, "CGROUPS", str(root))
+    patch(launcher, "read", lambda path: membership if path == "/proc/self/cgroup" else read(path))
+    patch(launcher, "write", write)
+    patch(launcher, "os", SimpleNamespace(**vars(os) | {"mkdir": create_cgroup}))
+
+
+def _serve(link: socket.socket, directory: str, cgroup_version: int) -> None:
     private, real = tempfile.mkdtemp(dir=directory), launcher.PRIVATE_DIRECTORY
     receive, become, own = launcher.receive, launcher.become, pwd.getpwuid(os.geteuid())
 
@@ -68,19 +125,23 @@ def _serve(link: socket.socket, directory: str) -> None:
                 log.write(json.dumps(request).encode() + b"\n")
         return json.loads(json.dumps(request).replace(real, private)), fds
 
-    def account(name: str, _group: str) -> tuple[pwd.struct_passwd, list[int]]:
-        if name == "missing":
+    def account(name: str, group: str) -> tuple[pwd.struct_passwd, list[int]]:
+        if name == "missing" or group != JOBS_GROUP:
             raise ValueError("the account missing does not exist on this host")
         uid = int(name) if name.isdigit() else own.pw_uid
-        return pwd.struct_passwd((name, "x", uid, uid, "", own.pw_dir, "")), [uid]
+        return pwd.struct_passwd((name, "x", uid, uid, "", own.pw_dir, "")), [uid, JOBS_GID]
 
     def limits(memory_mb: int, _cores: int) -> SimpleNamespace:
         oom = Path(directory, "oom").read_text
         return SimpleNamespace(job=directory, weight=(os.devnull, 1), oom_events=[], oom=oom, peak_mb=lambda: memory_mb)
 
-    launcher.PRIVATE_DIRECTORY, launcher.receive, launcher.job_account, launcher.Limits = private, rewritten, account, limits
+    launcher.PRIVATE_DIRECTORY, launcher.receive, launcher.job_account = private, rewritten, account
+    if cgroup_version:
+        imitate_cgroups(Path(directory), cgroup_version)
+    else:
+        launcher.Limits = limits
     launcher.become = lambda found, groups: found.pw_uid == own.pw_uid or become(found, groups)
-    launcher.serve(link, own.pw_name, "")
+    launcher.serve(link, own.pw_name, JOBS_GROUP)
     shutil.rmtree(private, ignore_errors=True)
 
 
@@ -92,5 +153,5 @@ if __name__ == "__main__":
             if os.fork() == 0:
                 signal.signal(signal.SIGCHLD, signal.SIG_DFL)
                 os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
-                _serve(connection, sys.argv[1])
+                _serve(connection, sys.argv[1], int(sys.argv[2]))
                 os._exit(0)

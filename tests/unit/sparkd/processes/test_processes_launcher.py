@@ -15,6 +15,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from fake_launcher import JOBS_GID, imitate_cgroups, serving
 
 from sparkd.processes import launcher as real
 from sparkd.processes import launcher_client, orphan_scan, shim
@@ -215,3 +216,86 @@ async def test_a_run_is_lost_with_its_launcher(launcher, tmp_path):
 async def test_only_an_unavailable_launcher_is_blamed_on_the_host(launcher, tmp_path, suffix, account, program, error, error_code):
     exit_ = await ended(await started(tmp_path, Unit(launcher.socket + suffix, account), "", argv=[program]))
     assert error in exit_.error and exit_.error_code == error_code
+
+
+def size(file: Path) -> int:
+    """Return the bytes that the kernel reads from a value such as 64M."""
+    text = file.read_text()
+    return int(text.rstrip("KMG")) * 1024 ** ("KMG".find(text[-1]) + 1)
+
+
+@pytest.mark.parametrize(("cores", "weight"), [(3, 300), (128, 10000)])
+def test_cgroup_v2_limits_memory_swap_and_cpu(tmp_path, monkeypatch, cores, weight):
+    imitate_cgroups(tmp_path, 2, monkeypatch.setattr)
+    job = Path(real.Limits(64, cores).job)
+    assert [size(job / f"memory.{name}") for name in ("max", "swap.max", "oom.group")] == [64 << 20, 0, 1]
+    assert size(tmp_path / "unit/cpu.weight") == weight
+
+
+def test_cgroup_v1_limits_memory_swap_and_cpu(tmp_path, monkeypatch):
+    imitate_cgroups(tmp_path, 1, monkeypatch.setattr)
+    job = Path(real.Limits(64, 3).job)
+    assert [size(job / f"memory.{name}") for name in ("limit_in_bytes", "memsw.limit_in_bytes", "swappiness")] == [64 << 20, 64 << 20, 0]
+    assert size(tmp_path / "cpu/unit/cpu.shares") == 3 * 1024
+    (job / "memory.stat").write_text("cache 400\nrss 20\nshmem 1\n")
+    assert real.usage(str(job)) == (21, None)
+
+
+@pytest.mark.parametrize(
+    ("version", "notified", "peak_mb", "cause"),
+    [(2, True, 64, "limit"), (2, False, 64, "host"), (1, True, 64, "limit"), (1, False, 64, "host"), (1, True, 10, "host")],
+)
+def test_an_oom_kill_is_attributed_to_the_limit_or_to_the_host(tmp_path, monkeypatch, version, notified, peak_mb, cause):
+    imitate_cgroups(tmp_path, version, monkeypatch.setattr)
+    limits = real.Limits(64, 1)
+    assert limits.oom() == ""
+    if version == 2:
+        Path(limits.job, "memory.events").write_text(f"oom {notified:d}\noom_kill 1\n")
+        Path(limits.job, "memory.peak").write_text(str(peak_mb << 20))
+    else:
+        Path(limits.job, "memory.oom_control").write_text("oom_kill 1\n")
+        Path(limits.job, "memory.max_usage_in_bytes").write_text(str(peak_mb << 20))
+        os.eventfd_write(int(Path(limits.job, "cgroup.event_control").read_text().split()[0]), notified)
+    assert (limits.oom(), limits.peak_mb()) == (cause, peak_mb)
+
+
+@pytest.mark.parametrize(("version", "limit"), [(1, "memory/unit/job/memory.limit_in_bytes"), (2, "unit/job/memory.max")])
+async def test_a_command_starts_in_a_cgroup_with_the_requested_limit(version, limit):
+    with serving(version, umask=0o077) as launcher:
+        file = Path(launcher.socket).parent / limit
+        unit = Unit(launcher.socket, "61001" if os.geteuid() == 0 else "", 1, 64)
+        _, pid = await launcher_client.run(unit, ["sh", "-c", "printf $$"], PATH, "/")
+        assert (file.with_name("cgroup.procs").read_bytes(), size(file)) == (pid, 64 << 20)
+        assert file.parent.stat().st_mode & 0o007 == 0o005, "the worker reads the usage, and a job must not change its limit"
+
+
+async def test_the_cpu_weight_is_restored_after_a_reload_of_systemd():
+    # The exit of an orphan wakes the launcher.
+    script = "echo 100 > cpu.weight; until grep -qx 300 cpu.weight; do (true &); sleep 0.05; done"
+    with serving(2) as launcher:
+        command = launcher_client.run(Unit(launcher.socket, "", 3, 64), ["sh", "-c", script], PATH, launcher.cgroup("unit"))
+        assert await asyncio.wait_for(command, 30) == (0, b"")
+
+
+async def test_a_command_does_not_start_if_its_limit_cannot_be_set():
+    with serving(2) as launcher:
+        (launcher.cgroup("unit") / "job").mkdir(parents=True)
+        with pytest.raises(shim.LauncherError, match="cannot enforce limits") as caught:
+            await launcher_client.run(Unit(launcher.socket, "", 1, 64), ["true"], PATH, "/")
+    assert caught.value.host
+
+
+@pytest.mark.usefixtures("other_users")
+async def test_a_command_has_only_the_ids_of_its_account_and_the_umask_of_the_unit():
+    with serving(umask=0o027) as launcher:
+        argv = ["grep", "-E", "^(Umask|Uid|Gid|Groups):", "/proc/self/status"]
+        _, output = await launcher_client.run(Unit(launcher.socket, "61001"), argv, PATH, "/")
+    status = {name: set(values) for name, *values in map(str.split, output.decode().splitlines())}
+    assert status == {"Umask:": {"0027"}, "Uid:": {"61001"}, "Gid:": {"61001"}, "Groups:": {"61001", str(JOBS_GID)}}
+
+
+async def test_the_paths_of_a_request_are_opened_without_privileges(launcher, other_users):
+    (closed := other_users.directory / "closed").mkdir(0o700)
+    for files, directory in (({"../outside": ""}, "/"), ({}, closed)):
+        with pytest.raises(shim.LauncherError, match="Permission denied"):
+            await launcher_client.run(Unit(launcher.socket, "61001", files=files), ["true"], PATH, directory)
