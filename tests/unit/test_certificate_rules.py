@@ -328,3 +328,18 @@ def test_a_ca_is_replaced_only_while_the_cluster_is_stopped() -> None:
 def test_no_ca_is_generated_if_it_could_conflict_or_be_lost(hosts: list[selection.Host], message: str) -> None:
     with pytest.raises(CertificateError, match=message):
         select(*hosts)
+
+
+def test_with_separate_users_jobs_can_read_only_the_key_of_application_uis():
+    class OwnNames(dict):
+        def __missing__(self, name):
+            return name
+
+    keys = [file for file in layout.files(OwnNames(spark_separate_users=True)) if file.purpose]
+    assert {file.mode for file in keys} == {"0600", "0640"}
+    for group, readable in (
+        ("spark_jobs_group", "application_web"),
+        ("spark_submit_group", "application_web"),
+        ("spark_group", "host_web"),
+    ):
+        assert [file.purpose.name for file in keys if group in (file.group, *file.readers)] == [readable]

@@ -68,6 +68,21 @@ def test_options() -> None:
     )
     assert (settings["dataLogDir"], settings["clientPortAddress"], settings["minSessionTimeout"]) == ("/log", "10.0.0.1", "3000")
     assert (settings["admin.enableServer"], settings["admin.serverPort"]) == ("true", "8087")
+    assert settings["admin.serverAddress"] == "127.0.0.1"
+
+
+def test_with_tls_every_port_requires_a_certificate_of_the_ca() -> None:
+    settings = render(zookeeper_tls=True, zookeeper_admin_enabled=True, cluster_zookeeper_ca="/ca", cluster_zookeeper_server_key="/key")
+    assert {"clientPort", "secureClientPort", "portUnification", "client.portUnification"} & set(settings) == {"secureClientPort"}
+    assert (settings["sslQuorum"], settings["admin.enableServer"]) == ("true", "false")
+    for prefix in ("ssl", "ssl.quorum"):
+        assert settings.get(f"{prefix}.clientAuth", "need") == "need"
+        assert settings.get(f"{prefix}.hostnameVerification", "true") == "true"
+        assert (settings[f"{prefix}.trustStore.location"], settings[f"{prefix}.keyStore.location"]) == ("/ca", "/key")
+
+
+def test_writes_are_durable_and_acls_are_enforced() -> None:
+    assert not {"forceSync", "skipACL"} & set(render())
 
 
 def test_default_admin_port_does_not_conflict_with_spark_web_ports() -> None:
