@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -50,8 +51,10 @@ def test_dangling_symlink_is_removed(tmp_path: Path) -> None:
     assert not (tmp_path / "current").is_symlink()
 
 
-@pytest.mark.parametrize("path", ["/", "/opt", "/var/log/", "/usr/../opt", "/usr/local", "relative"])
-def test_system_directories_are_protected(path: str) -> None:
+@pytest.mark.parametrize(
+    "path", ["/", "/opt", "/var/log/", "/usr/../opt", "/usr/local", "/etc", "/var/lib", "/root", "/home/ada", "relative"]
+)
+def test_system_and_home_directories_are_protected(path: str) -> None:
     assert destroy_paths.shared(Path(path))
 
 
@@ -68,3 +71,18 @@ def test_mount_point_is_emptied_but_kept(tmp_path: Path, monkeypatch: pytest.Mon
     assert destroy_paths.clear([str(tmp_path)], [], [], check_mode=False)[0] == [str(tmp_path)]
     assert [path.name for path in tmp_path.iterdir()] == ["lost+found"]
     assert destroy_paths.clear([str(tmp_path)], [], [], check_mode=False)[0] == []
+
+
+@pytest.mark.parametrize(("check_mode", "left"), [(True, {"ours", "theirs"}), (False, {"theirs"})])
+def test_the_module_keeps_foreign_files_and_removes_nothing_in_check_mode(tmp_path, monkeypatch, check_mode, left):
+    for name in ("ours", "theirs"):
+        (tmp_path / name).touch()
+    params = {"paths": [str(tmp_path)], "installed": [], "emptied": [], "keep": [f"{tmp_path}/theirs"], "stopped": []}
+    monkeypatch.setattr(destroy_paths, "AnsibleModule", lambda **_: Mock(params=params, check_mode=check_mode))
+    destroy_paths.main()
+    assert {path.name for path in tmp_path.iterdir()} == left
+
+
+def test_a_kept_link_does_not_redirect_the_removal_to_a_system_directory(opt, monkeypatch):
+    monkeypatch.setattr(system_directories, "SHARED", frozenset({opt / "spark-4.3.0"}))
+    assert destroy_paths.clear([f"{opt}/current"], [], [], True, [f"{opt}/current/"])[0] == []

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import hashlib
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from test_preflight_rules import inventory
 
+from ansible_collections.spark_ha.standalone.plugins.action import job_launcher
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import LAUNCHER_UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import launcher
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import launcher as rules
@@ -36,6 +38,19 @@ def test_the_unit_files_of_running_jobs_are_removed_later():
 )
 def test_membership_changes_only_if_it_differs(group, member, option):
     assert launcher.membership(launcher.parse(group), "spark", "g", member)[1:2] == option
+
+
+@pytest.mark.parametrize(("users", "members", "option"), [(False, "", "--add"), (True, "spark", "--delete")])
+def test_the_action_starts_the_socket_and_lets_spark_run_jobs_only_without_separate_users(users, members, option):
+    variables = {"cluster_has_launcher": True, "spark_separate_users": users, "spark_user": "spark", "spark_jobs_group": "jobs"}
+    action = Mock(variables=variables, result={"paths": ["changed"]}, query=lambda _: (0, f"jobs:x:1:{members}"))
+    job_launcher.ActionModule.steps(action)
+    assert [" ".join(call.args) for call in action._run.call_args_list] == [
+        f"gpasswd {option} spark jobs",
+        "systemctl daemon-reload",
+        "systemctl enable spark-launcher.socket",
+        "systemctl restart spark-launcher.socket",
+    ]
 
 
 def test_limits_require_sparkd_on_all_masters_and_workers():

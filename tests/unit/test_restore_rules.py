@@ -7,6 +7,8 @@ import shlex
 from typing import Any
 
 import pytest
+import yaml
+from project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import restore_rules as rules
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import reset_command
@@ -117,3 +119,9 @@ def test_secrets_report_names_only_restorable_secrets_that_differ() -> None:
     (line,) = rules.secrets_report({"spark": "s3cret"}, current, "my backup.json")
     assert "Spark secret." in line and line.endswith("run: ansible-playbook site.yml -e @'my backup.json'") and "s3cret" not in line
     assert "stop.yml" in rules.secrets_report({"web_ca": "old"}, current, "b.json")[0]
+
+
+def test_the_masters_stop_before_the_import_and_start_even_if_it_fails():
+    (restore,) = yaml.safe_load((ROOT / "roles/restore/tasks/bring_back.yml").read_text())
+    roles = [task["ansible.builtin.include_role"] for task in (restore["block"][0], *restore["always"])]
+    assert [(role["name"], role["tasks_from"]) for role in roles] == [("spark_master", "stop"), ("spark_master", "start")]

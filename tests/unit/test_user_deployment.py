@@ -8,6 +8,7 @@ import json
 import pwd
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from test_preflight_rules import inventory, one
@@ -27,6 +28,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.user_r
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import secrets_of
+from ansible_collections.spark_ha.standalone.plugins.modules import spark_users
 from ansible_collections.spark_ha.standalone.plugins.modules.spark_users import private_files
 from sparkd.config.users import parse
 from sparkd.http.security import auth
@@ -351,6 +353,55 @@ def test_a_removed_account_leaves_the_jobs_group_and_a_users_account_leaves_the_
         ["gpasswd", "--members", "mover,spark", "jobs"],
         ["gpasswd", "--delete", "mover", "submit"],
     ]
+
+
+@pytest.fixture
+def run_module(tmp_path, monkeypatch):
+    """A function that runs the module spark_users against `host()`, and returns its commands without running them."""
+    fake = host()
+    monkeypatch.setattr(job_accounts, "Host", lambda *_: fake)
+    monkeypatch.setattr(pwd, "getpwall", lambda: list(map(fake.user, ("root", "spark", "ann", "spark-ada"))))
+    monkeypatch.setattr(spark_users.record, "FILE", str(tmp_path / "record"))
+    monkeypatch.setattr(spark_users, "apply", lambda *_, **__: Mock(changed=[]))
+
+    def run(check_mode=False, code=0, **given):
+        module = Mock(check_mode=check_mode, get_bin_path=lambda name, **_: name, fail_json=Mock(side_effect=SystemExit))
+        module.run_command.return_value = code, "", ""
+        files = {account["name"]: {} for account in given.get("accounts", ())}
+        given |= {"directory": tmp_path / "users", "group": "jobs", "spark_user": "spark", "content": json.dumps({"files": files})}
+
+        def create(argument_spec, **_):
+            module.params = {name: option.get("default") for name, option in argument_spec.items()} | given
+            return module
+
+        monkeypatch.setattr(spark_users, "QuietModule", create)
+        spark_users.main()
+        return [call.args[0] for call in module.run_command.call_args_list]
+
+    return run
+
+
+def test_the_module_locks_a_removed_account_and_gives_a_new_account_a_private_home(run_module):
+    change = {"accounts": [{"user": "bob", "name": "spark-bob", "uid": 70002}], "retired": [70001]}
+    assert run_module(check_mode=True, **change) == []
+    commands = {program: " ".join(arguments) for program, *arguments in run_module(**change)}
+    assert commands["usermod"].endswith("nologin spark-ada")
+    assert commands["gpasswd"] == "--members spark,spark-bob jobs"
+    for option in ("--uid 70002", "--gid 70002", "HOME_MODE=0700", "UMASK=077", "--password *"):
+        assert option in commands["useradd"]
+    with pytest.raises(SystemExit):
+        run_module(code=1, **change)
+
+
+@pytest.mark.parametrize("name", ["insider", "missing"])
+def test_the_module_rejects_an_unsuitable_account(run_module, name):
+    with pytest.raises(SystemExit):
+        run_module(accounts=[{"user": "ada", "name": name}], daemons=["spark"], required=True)
+
+
+@pytest.mark.parametrize(("purge", "deleted"), [(True, ["spark-ada"]), (False, [])])
+def test_only_a_purge_deletes_accounts_and_only_created_accounts(run_module, purge, deleted):
+    assert [command[-1] for command in run_module(purge=purge) if command[0] == "userdel"] == deleted
 
 
 def test_readers_can_read_a_file_that_other_groups_cannot(other_users) -> None:

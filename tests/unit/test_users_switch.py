@@ -7,6 +7,7 @@ import pwd
 import signal
 import subprocess
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 import yaml
@@ -93,3 +94,24 @@ def test_start_up_files_are_saved_and_replaced_until_none_returns(tmp_path: Path
 def test_the_switch_checks_before_it_changes_a_host_and_resets_after_the_stop() -> None:
     first, *_, last = yaml.safe_load((Path(__file__).parents[2] / "roles/spark_master/tasks/switch_security.yml").read_text())
     assert first["users_switch"]["user"] == last["users_switch"]["user"] and first["check_mode"] and "check_mode" not in last
+
+
+@pytest.mark.parametrize(
+    ("check_mode", "before", "after", "warehouse", "resets"),
+    [
+        (False, [], [], [], 1),
+        (True, [], [], [], 0),
+        (False, ["cron"], [], [], 0),
+        (False, [], ["cron"], [], 1),
+        (False, [], [], ["mode"], 0),
+    ],
+)
+def test_only_a_real_run_without_problems_resets_the_account(tmp_path, monkeypatch, check_mode, before, after, warehouse, resets):
+    module, reset = Mock(params={"user": "spark", "warehouse": ""}, check_mode=check_mode), Mock()
+    monkeypatch.setattr(pwd, "getpwnam", lambda _: account(tmp_path))
+    monkeypatch.setattr(users_switch, "AnsibleModule", lambda **_: module)
+    monkeypatch.setattr(users_switch, "account_problems", lambda _: after if reset.called else before)
+    monkeypatch.setattr(users_switch, "warehouse_problems", lambda _: warehouse)
+    monkeypatch.setattr(users_switch, "reset", reset)
+    users_switch.main()
+    assert (reset.call_count, module.fail_json.called) == (resets, bool(before or after or warehouse))
