@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 from project import as_ansible
+from test_rolling_play import Cluster
 
 MODULE = as_ansible("service_turn")
 SYSTEMCTL = """#!/bin/sh
@@ -248,6 +249,23 @@ def test_the_last_working_master_is_not_restarted_unless_the_outage_is_accepted(
         assert "no working master" in str(host.turn(check=True, state="restarted", safety=safety)["warnings"])
         assert host.calls == []
         assert host.turn(state="restarted", safety={**safety, "accept_outage": True})["restarted"] is True
+
+
+def test_the_role_does_not_restart_the_leader_without_a_zookeeper_quorum(host, tmp_path_factory, request):
+    standby, cluster = Host(tmp_path_factory.mktemp("standby")), Cluster(tmp_path_factory.mktemp("cluster"))
+    standby.page["status"] = "STANDBY"
+    cluster.add("z", "zookeeper", "stopped")
+    for server in (standby.server, *cluster.servers):
+        request.addfinalizer(server.shutdown)
+    masters = {name: {"spark_master_webui_port": master.server.server_port} for name, master in (("a", host), ("b", standby))}
+    cluster.groups |= {"spark_masters": {"hosts": masters}, "spark_master": {}}
+    # The role reads the running master's recovery mode from the command line of the unit's main process.
+    with subprocess.Popen(["sh", "-c", "read line", "-Dspark.deploy.recoveryMode=ZOOKEEPER"], stdin=subprocess.PIPE) as process:
+        systemctl = cluster.directory / "systemctl"
+        systemctl.write_text(systemctl.read_text().replace("LoadState=", f"MainPID={process.pid}\\nLoadState="))
+        _, output, changes = cluster.restart("spark_master", "spark-master.service", "--limit", "a")
+    assert changes == [], output
+    assert "no ZooKeeper server reports a quorum" in output
 
 
 def test_removal_stops_the_unit_and_deletes_its_files_once(host: Host) -> None:
