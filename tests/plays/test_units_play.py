@@ -114,6 +114,7 @@ def rendered(tmp_path_factory: pytest.TempPathFactory) -> dict[str, dict[str, An
     ]
     content = {name: "{{ lookup('template', cluster_templates ~ '/' ~ templates['" + name + "']) }}" for name in (*UNITS, "socket")}
     content |= {"secret_files": "{{ _sparkd_secret_files }}", "latchkeeper.json": "{{ _spark_master_apache_files[0] }}"}
+    content["needs_latchkeeper"] = "{{ needs_latchkeeper }}"
     root = f"{directory}/{{{{ inventory_hostname }}}}"
     values = {
         "content": content | guards() | {"zookeeper_files": "{{ _zookeeper_files }}"},
@@ -129,6 +130,7 @@ def rendered(tmp_path_factory: pytest.TempPathFactory) -> dict[str, dict[str, An
     }
     (directory / "values.yml").write_text(yaml.safe_dump(values))
     tasks += [
+        {"set_fact": {"needs_latchkeeper": "{{ _spark_master_keeps }}"}, "vars": {"spark_recovery_mode": "ZOOKEEPER"}},
         {"set_fact": {"result": "{{ content }}"}},
         {"copy": {"content": "{{ result | to_json }}", "dest": f"{directory}/{{{{ inventory_hostname }}}}.json", "mode": "0600"}},
     ]
@@ -298,8 +300,19 @@ def test_a_sparkd_master_is_fenced_by_its_helper_and_then_by_systemd(rendered, t
     fence.fence_and_log.assert_called_once_with(left, secret)
 
 
+def test_a_sparkd_master_records_its_recovery_mode_and_the_files_that_require_a_restart(rendered, tmp_path):
+    """A rolling restart skips its checks for a master that runs in another recovery mode."""
+    command = words(rendered["users"]["master"].replace("/run/spark-master", str(tmp_path)), "ExecStartPre")
+    arguments(command, tmp_path / "sha256sum", PATH=str(tmp_path))
+    assert (tmp_path / "recovery-mode").read_text().strip() == "ZOOKEEPER"
+    watched = {Path(line).name for line in (tmp_path / "started-with").read_text().splitlines()}
+    assert watched >= {"spark-master.service", "spark-env.sh", ".artifact.sha256", "cluster.secret", "rest.keys", "master-web.pem"}
+    assert "users" not in watched, "adding or removing a user restarts no service"
+
+
 def test_an_apache_master_hands_over_and_is_fenced_by_the_latchkeeper(rendered, monkeypatch):
     host, calls = rendered["apache"], Mock()
+    assert [name for name in rendered if rendered[name]["needs_latchkeeper"]] == ["apache"]
     master, keeper = host["master"], host["latchkeeper"]
     monkeypatch.setattr(latchkeeper.stop, "stop", calls.stop)
     monkeypatch.setattr(latchkeeper, "run_fence", calls.fence)
@@ -379,6 +392,11 @@ def test_only_root_can_change_the_configuration(rendered):
     for entry in rendered["users"]["entries"]:
         if entry.keys() & {"content", "secret_content"}:
             assert (entry.get("owner", "root"), int(entry.get("mode", "0644"), 8) & 0o022) == ("root", 0), entry["path"]
+
+
+def test_with_separate_users_jobs_cannot_list_the_directories_of_the_worker(rendered):
+    modes = {entry["path"]: entry.get("mode") for entry in rendered["users"]["entries"]}
+    assert [modes[path] for path in (VARIABLES["spark_work_dir"], "/var/lib/spark/local", "/home/spark")] == ["0711", "0711", "0700"]
 
 
 def test_with_separate_users_an_application_creates_private_files(rendered):

@@ -6,6 +6,7 @@ import base64
 import grp
 import json
 import pwd
+from collections import defaultdict
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
@@ -13,6 +14,7 @@ from unittest.mock import Mock
 import pytest
 from test_preflight_rules import inventory, one
 
+from ansible_collections.spark_ha.standalone.plugins.action import spark_configuration
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_set
 from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import file as backup_file
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client import access, tokens
@@ -402,6 +404,16 @@ def test_the_module_rejects_an_unsuitable_account(run_module, name):
 @pytest.mark.parametrize(("purge", "deleted"), [(True, ["spark-ada"]), (False, [])])
 def test_only_a_purge_deletes_accounts_and_only_created_accounts(run_module, purge, deleted):
     assert [command[-1] for command in run_module(purge=purge) if command[0] == "userdel"] == deleted
+
+
+@pytest.mark.parametrize(("separate", "users"), [(True, {"spark-ha", "shared", "spark-connect", "ada", "bob"}), (False, set())])
+def test_the_configuration_creates_the_accounts_and_withdraws_them_when_users_are_turned_off(separate, users):
+    variables = defaultdict(str, {"cluster_secure": True, "spark_separate_users": separate, "__sparkd_secrets": deploy()})
+    action = Mock(variables=variables, task_vars={"__preflight_host": {"facts": {"security": {"user_files": True}}}})
+    spark_configuration.ActionModule._ensure_users(action, [{"path": "/spark-defaults.conf", "content": "a b\n"}])
+    _, given = action.module.call_args.args
+    assert {account["user"] for account in given.get("accounts", ())} == users
+    assert json.loads(given.get("content", "{}")).get("defaults") == ("a b\n" if separate else None)
 
 
 def test_readers_can_read_a_file_that_other_groups_cannot(other_users) -> None:

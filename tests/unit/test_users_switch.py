@@ -113,5 +113,6 @@ def test_only_a_real_run_without_problems_resets_the_account(tmp_path, monkeypat
     monkeypatch.setattr(users_switch, "account_problems", lambda _: after if reset.called else before)
     monkeypatch.setattr(users_switch, "warehouse_problems", lambda _: warehouse)
     monkeypatch.setattr(users_switch, "reset", reset)
+    monkeypatch.delattr(users_switch, "kill_all")
     users_switch.main()
     assert (reset.call_count, module.fail_json.called) == (resets, bool(before or after or warehouse))
