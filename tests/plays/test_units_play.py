@@ -302,10 +302,11 @@ def test_a_sparkd_master_is_fenced_by_its_helper_and_then_by_systemd(rendered, t
 
 def test_a_sparkd_master_records_its_recovery_mode_and_the_files_that_require_a_restart(rendered, tmp_path):
     """A rolling restart skips its checks for a master that runs in another recovery mode."""
-    command = words(rendered["users"]["master"].replace("/run/spark-master", str(tmp_path)), "ExecStartPre")
+    (runtime := tmp_path / "spark-master").mkdir()
+    command = words(rendered["users"]["master"].replace(" /run/", f" {tmp_path}/"), "ExecStartPre")
     arguments(command, tmp_path / "sha256sum", PATH=str(tmp_path))
-    assert (tmp_path / "recovery-mode").read_text().strip() == "ZOOKEEPER"
-    watched = {Path(line).name for line in (tmp_path / "started-with").read_text().splitlines()}
+    assert (runtime / "recovery-mode").read_text().strip() == "ZOOKEEPER"
+    watched = {Path(line).name for line in (runtime / "started-with").read_text().splitlines()}
     assert watched >= {"spark-master.service", "spark-env.sh", ".artifact.sha256", "cluster.secret", "rest.keys", "master-web.pem"}
     assert "users" not in watched, "adding or removing a user restarts no service"
 
@@ -316,10 +317,11 @@ def test_an_apache_master_hands_over_and_is_fenced_by_the_latchkeeper(rendered, 
     master, keeper = host["master"], host["latchkeeper"]
     monkeypatch.setattr(latchkeeper.stop, "stop", calls.stop)
     monkeypatch.setattr(latchkeeper, "run_fence", calls.fence)
+    pid = 2**23  # No process can have this id.
     for name in ("ExecStop", "ExecStopPost"):
-        latchkeeper.main(arguments(words(master, name), host["root"] / "python", MAINPID="4711")[2:])
+        latchkeeper.main(arguments(words(master, name), host["root"] / "python", MAINPID=str(pid))[2:])
     (config,) = calls.fence.call_args.args
-    calls.stop.assert_called_once_with(config, 4711)
+    calls.stop.assert_called_once_with(config, pid)
     assert config.fence_delay_s == 2
     assert config.pid_file in setting(master, "ExecStartPost")
     assert int(setting(master, "TimeoutStopSec")) > config.handover_timeout_s + config.stop_timeout_s
