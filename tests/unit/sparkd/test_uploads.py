@@ -5,8 +5,9 @@ import contextlib
 import hashlib
 import itertools
 import os
+import socket
 import time
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from types import SimpleNamespace
 
 import aiohttp
@@ -89,6 +90,23 @@ async def test_both_masters_have_the_file_before_the_acknowledgement_and_it_is_s
     assert (await submit(masters, tmp_path / "data.bin", "again"))[1] == []
 
 
+@pytest.mark.parametrize("fault", ["unreachable", "unwritable", "still_copying"])
+async def test_submission_is_not_accepted_while_the_standby_lacks_the_file(masters, monkeypatch, fault):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        if fault == "unreachable":
+            masters.election[1] = replace(masters.standby.me, rest=f"http://127.0.0.1:{closed.getsockname()[1]}")
+        elif fault == "unwritable":
+            masters.standby.file.parent.touch()
+        else:
+            monkeypatch.setattr(routes, "COPY_WAIT_S", 0.0)
+            monkeypatch.setattr(routes.Uploads, "_fetch_one", lambda *_: asyncio.Event().wait())
+        async with aiohttp.ClientSession(masters.leader.me.rest) as session:
+            assert (await session.put(f"{PATH}/{DIGEST}", data=DATA)).status == 200
+            response = await session.post("/sparkd/v1/drivers", json={"description": COMMAND | {"uploads": [asdict(UPLOAD)]}})
+    assert (response.status, masters.leader.submitted) == (409, [])
+
+
 async def test_without_a_standby_only_a_single_copy_is_accepted(masters, tmp_path):
     masters.election.pop()
     with pytest.raises(ClientError, match=r"No standby is running.*--single-copy"):
@@ -145,6 +163,19 @@ async def test_masters_fetch_the_files_of_active_drivers_and_delete_the_others(q
         return not masters.leader.file.exists() and not masters.standby.file.exists()
 
     await until(expired)
+
+
+async def test_refresh_is_not_completed_on_a_standby_that_missed_a_batch(quick_refresh, masters, monkeypatch):
+    async def fail(_, url, files, last):
+        completions.append(last)
+        return {"error": "no response"}
+
+    completions = []
+    masters.leader.handle(SubmitDriver(0, DriverDescription("jvm", uploads=(UPLOAD,)), ""))
+    monkeypatch.setattr(routes, "REFRESH_BATCH", 1)
+    monkeypatch.setattr(routes.Uploads, "_send", fail)
+    await until(lambda: len(completions) > 1)
+    assert not any(completions)
 
 
 def test_only_files_that_the_last_refresh_did_not_name_make_space(tmp_path):

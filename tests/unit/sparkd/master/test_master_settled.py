@@ -4,19 +4,21 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from dataclasses import replace
 from types import SimpleNamespace
 
 import aiohttp
 import pytest
 from gateway_harness import GatewayHarness
 from http_fakes import FakeMaster
-from master_harness import TRUE, alive, until
+from master_harness import TRUE, alive, settings, until
 from memory_engine import MemoryEngine, MemoryEnsemble
 from peer_harness import Cluster
 from test_master_pipeline import ack, running_pipeline, settle, write
 
 from sparkd.core.effects import Outcome, Write
 from sparkd.core.events import UnregisterApplication
+from sparkd.core.revocations import Revocation
 from sparkd.core.states import MasterStatus
 from sparkd.http import json_pages
 from sparkd.http.interfaces import NotDurable
@@ -25,7 +27,8 @@ from sparkd.master import pipeline
 from sparkd.master.daemon import Master
 from sparkd.rpc import messages as msg
 from sparkd.rpc.spark import messages as sm
-from sparkd.util.clock import boot_s
+from sparkd.settings import RecoverySettings
+from sparkd.util.clock import boot_s, wall_ms
 
 
 class Stalling(MemoryEngine):
@@ -134,6 +137,17 @@ async def test_an_application_is_reported_as_inactive_only_after_that_is_stored(
     engine.gate.set()
     answer = await killing
     assert not answer.ok and "is not active" in answer.message
+
+
+@pytest.mark.parametrize("change", ["kill_application", "decommission", "revoke"])
+async def test_a_change_that_the_store_rejects_is_not_acknowledged(harness, tmp_path, change):
+    leader = await harness.master(given=replace(settings(), recovery=RecoverySettings(state_dir=tmp_path)))
+    await alive(leader)
+    worker, driver, _ = await harness.launched(leader)
+    target = {"kill_application": driver.app_id, "decommission": [worker.info.host], "revoke": Revocation("user", "ada", wall_ms(), "otto")}
+    harness.ensemble.refuse = "No space left on device"
+    with pytest.raises(NotDurable):
+        await getattr(leader, change)(target[change])
 
 
 # --- /json/
