@@ -3,13 +3,21 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import os
+import signal
 import socket
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+import worker_harness
+from master_harness import TRUE, alive, settings, until
+from memory_engine import MemoryEngine
 
+from sparkd.errors import NotDurable
+from sparkd.master.daemon import Master
+from sparkd.master.run import run_master
 from sparkd.util.systemd import Notifier
 
 
@@ -42,11 +50,13 @@ def test_abstract_socket() -> None:
         assert listening.recv(1000).startswith(b"READY=1")
 
 
-def test_nothing_is_sent_without_a_notify_socket(tmp_path: Path) -> None:
-    for value in ("", "relative", str(tmp_path / "gone")):
+def test_nothing_is_sent_without_a_notify_socket(tmp_path, monkeypatch, notifications):
+    monkeypatch.chdir(tmp_path)  # The relative path then names the listening socket.
+    for value in ("", "notify", str(tmp_path / "gone")):
         notifier = Notifier({"NOTIFY_SOCKET": value} if value else {})
         notifier.ready("x")
         notifier.close()
+    assert notifications() == []
 
 
 def test_the_event_loop_sends_watchdog_keep_alives(manager: socket.socket) -> None:
@@ -82,3 +92,46 @@ def test_the_event_loop_sends_watchdog_keep_alives(manager: socket.socket) -> No
 )
 def test_watchdog_interval(environment: dict[str, str], seconds: float | None) -> None:
     assert Notifier(environment).watchdog_s == seconds
+
+
+@pytest.fixture
+def notifications(manager, monkeypatch):
+    """Give daemons the environment of a unit with a watchdog. Return a function that returns all notifications so far."""
+    monkeypatch.setenv("NOTIFY_SOCKET", manager.getsockname())
+    monkeypatch.setenv("WATCHDOG_USEC", "600000000")
+    monkeypatch.delenv("WATCHDOG_PID", raising=False)
+    manager.setblocking(False)
+    received = []
+
+    def read():
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                received.extend(manager.recv(1000).decode().splitlines())
+        return received
+
+    return read
+
+
+async def test_master_notifies_systemd_and_hands_over_on_sigterm(harness, notifications):
+    running = asyncio.create_task(run_master(settings(), MemoryEngine(harness.ensemble)))
+    await until(lambda: {"READY=1", "WATCHDOG=1"} <= set(notifications()))
+    standby = await harness.master()
+    signal.raise_signal(signal.SIGTERM)
+    assert await running == 0
+    await alive(standby)
+
+
+async def test_worker_notifies_systemd(tmp_path, notifications):
+    async with worker_harness.working(worker_harness.settings(tmp_path / "work")):
+        await until(lambda: {"READY=1", "WATCHDOG=1"} <= set(notifications()))
+
+
+async def test_master_shows_a_store_error_to_systemd_and_the_web_ui(harness, notifications):
+    harness.masters.append(leader := Master(settings(), MemoryEngine(harness.ensemble), Notifier()))
+    await leader.start()
+    await until(lambda: notifications() and leader.cluster())
+    harness.ensemble.refuse = "No space left on device"
+    with pytest.raises(NotDurable):
+        await leader.submit(TRUE)
+    await until(lambda: harness.ensemble.refuse in notifications()[-1])
+    assert harness.ensemble.refuse in leader.coordination()["trouble"]

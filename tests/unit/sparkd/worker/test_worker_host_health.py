@@ -169,3 +169,10 @@ async def test_removed_user_is_reported(tmp_path: Path, monkeypatch: pytest.Monk
     assert await health.check_now() == ""
     monkeypatch.setattr(pwd, "getpwuid", lambda _: {}[0])
     assert "is missing on this host" in await health.check_now()
+
+
+@pytest.mark.parametrize("full", ["work", "state"])
+async def test_work_and_state_directories_are_both_checked(tmp_path, monkeypatch, full):
+    monkeypatch.setattr(host_health, "CHECK_TIMEOUT_S", 60.0)
+    monkeypatch.setattr(host_health, "disk_problem", lambda path, _: "full" if path == tmp_path / full else "")
+    assert await HostHealth(settings(tmp_path), Layout(tmp_path / "work", tmp_path / "state"), runs_java=False).check_now() == "full"

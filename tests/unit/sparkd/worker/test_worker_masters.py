@@ -43,7 +43,7 @@ async def test_worker_follows_the_highest_epoch_and_rejects_older_ones(tmp_path:
     old, new = await Master(number=5).start(), await Master(number=7).start()
     new.leads = False
     async with working(settings(tmp_path, old.port, new.port)) as worker:
-        await old.registered()
+        assert (await old.registered()).worker.masters == 2  # The leader then requires a second copy of each upload.
         await until(lambda: new.connections)
         new.send(wire.Leading(new.epoch))
         await new.registered()
@@ -297,3 +297,29 @@ def test_failed_startup_releases_the_work_directory_lock(tmp_path: Path) -> None
     for _ in range(2):  # The second try would fail differently if the lock were still held.
         with pytest.raises(WorkDirError, match="cannot be read"):
             Worker(settings(tmp_path, 1))
+
+
+async def test_worker_registers_only_after_it_has_stored_the_epoch(tmp_path, monkeypatch):
+    def fail_once(layout, state):
+        if state.epoch and errors:
+            raise errors.pop()
+        save_state(layout, state)
+
+    errors = [OSError(errno.ENOSPC, "No space left on device")]
+    monkeypatch.setattr("sparkd.worker.daemon.save_state", fail_once)
+    master = await Master().start()
+    async with working(settings(tmp_path, master.port)):
+        assert (await master.registered()).seen == load_state(where(tmp_path)).epoch == master.epoch
+    await master.stop()
+
+
+async def test_failover_within_the_worker_timeout_does_not_block_later_restarts(tmp_path):
+    master = await Master().start()
+    async with working(settings(tmp_path, master.port)) as worker:
+        await master.registered()
+        master.send(wire.Standby())
+        timeout = await until(lambda: worker._forget_leader)
+        master.send(wire.Leading(master.epoch))
+        await until(lambda: worker.state() == "ALIVE")
+        assert timeout.cancelled()
+    await master.stop()

@@ -19,7 +19,7 @@ from sparkd.core.values import DriverDescription, ProcessReport
 from sparkd.processes import supervise, upkeep
 from sparkd.processes.control_dir import where
 from sparkd.processes.files import Lock, WorkDirError, write_private
-from sparkd.processes.journal import Journal
+from sparkd.processes.journal import Journal, parse
 
 LASTING = "echo $$ > pid; echo x >> ran; while [ ! -e go ]; do sleep 0.02; done; exit 5"
 
@@ -76,10 +76,11 @@ async def test_stop_decommissions_the_worker_and_then_terminates_all_processes(t
 
 
 async def test_systemd_restart_leaves_processes_running(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def restarting() -> str:
-        return "restart"
-
-    monkeypatch.setattr("sparkd.worker.daemon.current_job", restarting)
+    (systemctl := tmp_path / "systemctl").write_text('#!/bin/sh\n[ "$1" = list-jobs ] && echo 7 spark-worker.service restart running')
+    systemctl.chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    monkeypatch.setenv("INVOCATION_ID", "1")
+    monkeypatch.setattr("sparkd.processes.service.unit_of", lambda _: "spark-worker.service")
     master, work = await Master().start(), tmp_path / "driver-1/1"
     async with working(settings(tmp_path, master.port), "leave") as worker:
         await master.registered()
@@ -312,4 +313,15 @@ async def test_retention_and_clean_up(tmp_path: Path) -> None:
         await until(lambda: not (tmp_path / "driver-6").exists() and not (tmp_path / "driver-1").exists())
         assert (tmp_path / "driver-0/1").exists() and worker.used() == (1, 64)
         await until(lambda: worker.figures()["cleaned_directories_total"] == 6)
+    await master.stop()
+
+
+async def test_kill_request_is_in_the_journal_before_the_process_is_signalled(tmp_path):
+    master, work = await Master().start(), tmp_path / "driver-1/1"
+    async with working(settings(tmp_path, master.port, driver_terminate_timeout_s=60.0)):
+        await master.registered()
+        await started(master, work, shell(f"trap 'cp {where(tmp_path).journal} seen; exit' TERM; {LASTING}"))
+        master.end(why="cancelled")
+        await master.report("KILLED")
+    assert parse((work / "seen").read_bytes())[0].known[ref()].end == "cancelled"
     await master.stop()
