@@ -26,12 +26,12 @@ def scenario(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("offset_s", [0.0, 0.25, 0.5, 0.75])
 def test_standby_replaces_an_unreachable_leader_after_its_lease_and_before_its_session_expires(scenario, monkeypatch, offset_s):
+    """The offset moves the leader's last write relative to the standby's periodic checks."""
     monkeypatch.setattr(PROBE, lambda *_: asyncio.sleep(0, False))
     with scenario.running() as (leader, standby):
         scenario.run(10.0 + offset_s)
-        leader.perform("submit")
         epoch = leader.epoch
-        leader.disconnect(11.0)
+        leader.process.spawn(leader.change("submit")).add_done_callback(lambda _: leader.disconnect(11.0))
         scenario.run(9.5)
         assert standby.epoch.number > epoch.number
         assert scenario.events["event=suspended"] == 1
