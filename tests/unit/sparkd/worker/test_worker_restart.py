@@ -320,7 +320,7 @@ async def test_kill_request_is_in_the_journal_before_the_process_is_signalled(tm
     master, work = await Master().start(), tmp_path / "driver-1/1"
     async with working(settings(tmp_path, master.port, driver_terminate_timeout_s=60.0)):
         await master.registered()
-        await started(master, work, shell(f"trap 'cp {where(tmp_path).journal} seen; exit' TERM; {LASTING}"))
+        await started(master, work, shell(f"trap 'trap \"\" TERM; cp {where(tmp_path).journal} seen; exit' TERM; {LASTING}"))
         master.end(why="cancelled")
         await master.report("KILLED")
     assert parse((work / "seen").read_bytes())[0].known[ref()].end == "cancelled"
