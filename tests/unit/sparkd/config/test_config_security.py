@@ -12,6 +12,7 @@ from test_config_sources import LOCAL, URL, opts, problems
 
 from sparkd.config import security
 from sparkd.config.loader import gather, load_master, load_recovery, load_worker, master_settings, worker_settings
+from sparkd.config.security_keys import LAUNCHER
 from sparkd.settings import SparkAuth, TlsFiles
 
 AUTH = {"authenticate": "true", "authenticate__secret": "hush"}
@@ -190,3 +191,10 @@ def test_separate_users_need_a_cluster_secret_and_generated_application_ids(tmp_
     users["sparkd__secretFile"] = str(private(tmp_path / "secret", b"x" * 32))
     (found,) = problems("master", LOCAL, opts(**GCM, **users, master__useAppNameAsAppId__enabled="true"))
     assert "users must not choose application ids" in found
+
+
+def test_separate_users_reach_the_master_its_scheduler_and_the_worker(tmp_path):
+    files = {"sparkd__web__usersFile": private(tmp_path / "users", b""), "sparkd__secretFile": private(tmp_path / "secret", b"x" * 32)}
+    environment = opts(**GCM, **files, sparkd__separateUsers="true", **{LAUNCHER.removeprefix("spark."): tmp_path / "launcher"})
+    master, worker = load_master(LOCAL, environment), load_worker([URL], environment)
+    assert (master.separate_users, master.policy.separate_users, worker.separate_users) == (True, True, True)

@@ -297,3 +297,10 @@ def test_every_spark_standalone_key_is_known() -> None:
         *("shuffle.service.db.backend", "storage.cleanupFilesAfterExecutorExit", "worker.resource.gpu.amount"),
     ):
         assert find(f"spark.{name}"), name
+
+
+def test_timeouts_for_failure_detection_reach_both_daemons():
+    environment = opts(sparkd__zookeeper__tickTime="500ms", sparkd__silenceTimeout="3s", worker__timeout=12)
+    master, worker = load_master(LOCAL, environment), load_worker([URL], environment)
+    assert (master.recovery.zookeeper_tick_s, master.policy.silence_timeout_s) == (0.5, 3)
+    assert master.policy.worker_timeout_s == worker.worker_timeout_s == 12

@@ -512,6 +512,16 @@ class TestCredentials:
                 site.write_users(*users)
                 assert [(await site.client.web("/metrics", headers=headers)).status for headers in credentials] == expected
 
+    async def test_new_salt_ends_the_token_and_session_of_a_viewer(self, cluster):
+        async with cluster() as site:
+            vera = User("vera", Role.VIEWER, user_line("vera", "password", "").split(":")[1], salt="01")
+            site.write_users(vera)
+            login = await site.client.web("/login", "POST", data="name=vera&password=password")
+            credentials = (as_user(vera), {"Cookie": login.headers["Set-Cookie"].partition(";")[0]})
+            for salt, expected in (("01", [200, 200]), ("0202", [403, 401])):
+                site.write_users(replace(vera, salt=salt))
+                assert [(await site.client.web("/metrics", headers=headers)).status for headers in credentials] == expected
+
     def test_command_issues_a_user_token(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
         for name, text in (("key", base64.urlsafe_b64encode(KEY).decode()), ("users", line(ALICE))):
             (tmp_path / name).touch(0o600)

@@ -7,6 +7,7 @@ import logging
 import re
 import shlex
 from dataclasses import replace
+from ipaddress import ip_network
 
 import aiohttp
 import pytest
@@ -304,3 +305,10 @@ async def test_session_can_be_revoked_by_its_id_in_the_audit_log(harness, site, 
 async def test_standby_that_cannot_read_revocations_refers_the_history_to_the_leader(harness, site):
     leader, other = await site.pair(harness)
     assert (await site.send(other, "/history-server/a", bearer())).headers["Location"] == f"{leader.address().web_ui}/history-server/a"
+
+
+async def test_rest_allowlist_does_not_open_the_web_ui(harness, site):
+    settings = site.secure.master()
+    rest = replace(settings.rest, allowed=(ip_network("127.0.0.1"),))
+    await alive(master := await harness.master(given=replace(settings, port=0, cluster_secret=SECRET, rest=rest)))
+    assert [await site.status(master, {}, path) for path in ("/sparkd/v1/drivers", "/json/")] == [200, 401]
