@@ -1,8 +1,9 @@
-"""`make bench`: measure Apache's daemons and sparkd in one run on this machine, and print a table with ratios and thresholds.
+"""`make bench`: measure Apache's daemons and sparkd in one run on this machine, and print a table with ratios and goals.
 
-    python tests/bench/failover [--only WORD] [--runs 20] [--apache-runs 3] [--no-apache] [--out FILE]
+    python tests/bench/failover [--against COMMIT] [--only WORD] [--runs 20] [--apache-runs 3] [--no-apache] [--out FILE]
 
-Exits with code 1 if a threshold is missed. The benchmark starts real ZooKeeper servers and masters, and stops them by PID.
+Exits with code 1 if a row breaks, gives a wrong result, or has regressed since COMMIT. Unmet goals are only printed.
+The benchmark starts real ZooKeeper servers and masters, and stops them by PID.
 The rows of `--only workload` are simulated, and need neither Spark nor ZooKeeper.
 """
 
@@ -11,12 +12,19 @@ from __future__ import annotations
 import argparse
 import asyncio
 import os
+import pickle
 import platform
+import signal
 import statistics
+import subprocess
 import sys
 import tempfile
 import time
+from collections import defaultdict
 from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import partial
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -27,30 +35,48 @@ for folder in (*(ROOT / "tests" / name for name in TEST_FOLDERS), ROOT / "daemon
     sys.path.insert(0, str(folder))
 
 import apache_rows
-import application_rows
-import archive_rows
-import gpu_rows
-import launcher_rows
-import queue_rows
-import scale
-import security_rows
+import checkouts
+import comparison
 import sparkd_rows
-import upload_rows
-import usage_rows
-import user_rows
-import workload_rows
 from apache import Apache
 from ensemble import Ensemble, find_jars
 from masters import find_spark
 from polling import until
 from pyspark_apps import Application, spark_home
 from table import Row, text
-from workload_jobs import DRIVER_BURSTS, LOADS
-from workload_metrics import MAX_BURST_S, MAX_RATIOS
 
 from sparkd.up import LocalCluster
 
 BEGAN = time.monotonic()
+#: Rows whose keys begin with the same one of these prefixes are measured together.
+GROUPS = ("server-killed", "server-silent", "rate", "many", "scale", "queue-pass", "upload", "users", "workload-event", "workload")
+GROUP_TIMEOUT_S = 3600
+EVENTS = {"workload-event-1k": (1_000, 100), "workload-event-10k": (10_000, None)}
+
+
+class LazyModule:
+    """Imports a module at its first use, so that an earlier commit without the required code can still run the other rows."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+
+    def __getattr__(self, attribute: str) -> Any:
+        return getattr(import_module(self._name), attribute)
+
+
+application_rows = LazyModule("application_rows")
+archive_rows = LazyModule("archive_rows")
+gpu_rows = LazyModule("gpu_rows")
+launcher_rows = LazyModule("launcher_rows")
+queue_rows = LazyModule("queue_rows")
+scale = LazyModule("scale")
+security_rows = LazyModule("security_rows")
+upload_rows = LazyModule("upload_rows")
+usage_rows = LazyModule("usage_rows")
+user_rows = LazyModule("user_rows")
+workload_jobs = LazyModule("workload_jobs")
+workload_metrics = LazyModule("workload_metrics")
+workload_rows = LazyModule("workload_rows")
 
 
 def print_line(line: str) -> None:
@@ -66,14 +92,15 @@ def first_line(error: Exception) -> str:
 class Bench:
     """The result rows by key, and the command-line options."""
 
-    def __init__(self, only: str, runs: int, apache_runs: int) -> None:
-        self.only, self.runs, self.apache_runs = only, runs, apache_runs
+    def __init__(self, only: str, runs: int, apache_runs: int, with_apache: bool, group: Sequence[str] = ()) -> None:
+        self.only, self.runs, self.apache_runs, self.with_apache, self.group = only, runs, apache_runs, with_apache, group
         self.beside_runs = 2 * max(1, runs // 4)
         self.rows: dict[str, Row] = {}
+        self.workloads = ""  # The table of the simulated workloads.
 
     def selects(self, key: str) -> bool:
-        """Return whether --only includes this key."""
-        return any(word in key for word in self.only.split(","))
+        """Return whether --only includes this key. A group selects exactly its own keys."""
+        return key in self.group if self.group else any(word in key for word in self.only.split(","))
 
     def row(self, key: str, name: str, **more: Any) -> Row | None:
         """Return the row for this key, or None if --only excludes it."""
@@ -100,7 +127,7 @@ LONG_QUEUE = {"spark.sparkd.maxQueuedDrivers": "1000000"}
 
 
 def define(bench: Bench) -> dict[str, Row | None]:
-    """Define all rows in table order, with the project's thresholds."""
+    """Define all rows in table order, with the project's goals."""
     return {
         "kill": bench.row(
             "kill",
@@ -186,7 +213,7 @@ def define(bench: Bench) -> dict[str, Row | None]:
 
 def needs_clusters(rows: dict[str, Row | None]) -> bool:
     """Return whether any selected row needs the shared clusters. The other rows start their own cluster or need none."""
-    separate = ("gpus", "first-result", "short-jobs", "queue-pass", "preemption", "secure-", "upload-", "usage", "users-")
+    separate = ("gpus", "first-result", "short-jobs", "queue-pass", "preemption", "secure-", "upload-", "usage", "users-", "launcher")
     return any(row for key, row in rows.items() if not key.startswith(separate))
 
 
@@ -245,7 +272,7 @@ def run_sparkd(bench: Bench, rows: dict[str, Row | None], scratch: Path) -> None
         middle = [statistics.median(side) * 1000 for side in zip(*found, strict=True)]
         print_line(f"  {rows['gpus'].name}: {middle[0]:.0f} ms with, {middle[1]:.0f} ms without")
     bench.measure(rows["usage"], "sparkd", 1, lambda: asyncio.run(usage_rows.sampling_cost(scratch / "usage")))
-    bench.measure(rows["launcher"], "sparkd", 9, launcher_rows.launch_cost)
+    bench.measure(rows["launcher"], "sparkd", 9, lambda: launcher_rows.launch_cost())
     run_queue_passes(rows)
     run_preemption(bench, rows["preemption"], scratch)
     run_secure_submissions(bench, rows, scratch)
@@ -257,11 +284,17 @@ def run_sparkd(bench: Bench, rows: dict[str, Row | None], scratch: Path) -> None
         for key, values in user_rows.measure(scratch / "users", many).items():
             if rows[key]:
                 rows[key].sparkd.extend(values)
-    if not needs_clusters(rows):
+    run_failovers(bench, rows, scratch)
+    run_submissions(bench, rows, scratch)
+    run_application(bench, rows, scratch)
+    run_scale(bench, rows, scratch)
+
+
+def run_failovers(bench: Bench, rows: dict[str, Row | None], scratch: Path) -> None:
+    """Measure an idle cluster and its recovery from each fault."""
+    if not any(rows[key] for key in ("memory", "start", "kill", "term", "silent", "both", "server-killed", "server-silent", "quorum")):
         return
-    if bench.only.startswith("scale"):
-        run_scale(bench, rows, scratch)
-        return
+    many = bench.runs
     with LocalCluster(scratch / "sparkd", masters=2, workers=2, zookeeper=3) as cluster:
         print_line(f"sparkd: 2 masters, 2 workers, 3 ZooKeeper servers, session 4 s; {many} runs")
         if rows["memory"]:
@@ -290,12 +323,20 @@ def run_sparkd(bench: Bench, rows: dict[str, Row | None], scratch: Path) -> None
                 print_line(f"  {quorum.name}: sparkd {value:.2f} s, a master exited: {exited}")
                 if exited:
                     quorum.failed = "sparkd: a master exited"
+
+
+def run_submissions(bench: Bench, rows: dict[str, Row | None], scratch: Path) -> None:
+    """Measure submissions and registrations, and check that drivers survive failovers."""
+    if not any(rows[key] for key in ("queued", "outage", "many", "rate-4", "rate-64")):
+        return
     with LocalCluster(scratch / "sparkd-work", masters=2, workers=2, zookeeper=3, properties=LONG_QUEUE) as cluster:
         queued, outage = rows["queued"], rows["outage"]
         if outage:
             states = [sparkd_rows.exit_during_outage(cluster, scratch) for _ in range(3)]
             print_line(f"  {outage.name}: {states}")
             outage.sparkd.append(float(states.count("FINISHED, ran 1 times")))
+            if not outage.holds:
+                outage.failed = f"sparkd: {states}"
         if queued:
             kept_ids, wrong = sparkd_rows.queued_through_failovers(cluster, scratch)
             queued.sparkd.append(float(kept_ids))
@@ -307,8 +348,6 @@ def run_sparkd(bench: Bench, rows: dict[str, Row | None], scratch: Path) -> None
             run_many(rows, "sparkd", masters, lambda: killing(cluster))
         bench.measure(rows["rate-4"], "sparkd", 3, lambda: sparkd_rows.submissions(cluster, 4, 5.0))
         bench.measure(rows["rate-64"], "sparkd", 3, lambda: sparkd_rows.submissions(cluster, 64, 5.0))
-    run_application(bench, rows, scratch)
-    run_scale(bench, rows, scratch)
 
 
 def run_queue_passes(rows: dict[str, Row | None]) -> None:
@@ -364,18 +403,20 @@ def run_secure_submissions(bench: Bench, rows: dict[str, Row | None], scratch: P
 
 def run_workloads(bench: Bench) -> str:
     """Add the rows of the simulated workloads, and return a table of all their metrics, or "" if --only excludes them."""
+    if bench.group and not bench.group[0].startswith("workload"):
+        return ""
     comparisons = {}
-    for variant in DRIVER_BURSTS:
+    for variant in workload_jobs.DRIVER_BURSTS:
         name = f"300 cluster-mode jobs at once, {variant} executors"
-        if row := bench.row(f"workload-drivers-{variant}", name, max_bound=MAX_BURST_S[variant], note="virtual time"):
+        if row := bench.row(f"workload-drivers-{variant}", name, max_bound=workload_metrics.MAX_BURST_S[variant], note="virtual time"):
             comparisons[f"300 drivers, {variant}"] = found = workload_rows.compare_driver_burst(variant)
             row.sparkd.append(found.sparkd.duration_s)
             print_line(f"  {row.name}: sparkd {found.sparkd.duration_s:.0f} s, reference {found.reference.duration_s:.0f} s")
-    for name in LOADS:
+    for name in workload_jobs.LOADS:
         if bench.selects(f"workload-{name}"):
             comparisons[name] = found = workload_rows.compare_shared_cluster(name)
             print_line(f"  {name} workload: {found.sparkd.unfinished} jobs unfinished")
-            for metric, limit in MAX_RATIOS.get(name, {}).items():
+            for metric, limit in workload_metrics.MAX_RATIOS.get(name, {}).items():
                 title = f"{name} workload: {workload_rows.TITLES[metric]}, relative to the reference policy"
                 bench.rows[f"workload-{name}-{metric}"] = Row(title, "times", sparkd=[found.ratio(metric)], max_bound=limit)
     return workload_rows.text(comparisons) if comparisons else ""
@@ -383,7 +424,8 @@ def run_workloads(bench: Bench) -> str:
 
 def run_longest_events(bench: Bench) -> None:
     """Add the rows of the longest scheduling event. A long event can cost the leader its lease."""
-    for key, workers, limit_ms in (("workload-event-1k", 1_000, 100), ("workload-event-10k", 10_000, None)):
+    for key in filter(bench.selects, EVENTS):
+        workers, limit_ms = EVENTS[key]
         name = f"longest event with {workers:,} workers and {workload_rows.WAITING_APPLICATIONS} applications that preempt"
         if row := bench.row(key, name, unit="ms", max_bound=limit_ms, note="CPU time of the core only"):
             filling_s, longest_s, not_started = workload_rows.longest_events(workers)
@@ -469,8 +511,6 @@ def run_beside(
 
     `application` returns one value for each row in `measured`. The daemons of both clusters use `properties`.
     """
-    if not any(measured):
-        return
     jars = find_jars(scratch / "zookeeper")
     if jars is None:
         sys.exit("bench: no ZooKeeper in the download cache: run `make cluster` once, or set SPARK_HA_JARS to the jars/ of a Spark")
@@ -499,7 +539,7 @@ def run_beside(
                         print_line(f"  {row.name}: {who} {value:.3f} s")
 
 
-def run_archive(bench: Bench, scratch: Path, with_apache: bool) -> None:
+def run_archive(bench: Bench, scratch: Path) -> None:
     """Add two rows for each job: its time with the class data archive beside Apache's without one, and the ratio on sparkd."""
     if not bench.selects("archive"):
         return
@@ -511,7 +551,7 @@ def run_archive(bench: Bench, scratch: Path, with_apache: bool) -> None:
         ratios = bench.rows[f"archive-{key}-ratio"] = Row("- relative to sparkd without the archive", "times", median_bound=limit)
         rows[key] = times, ratios
     try:
-        for found in archive_rows.rounds(scratch, bench.beside_runs, with_apache):
+        for found in archive_rows.rounds(scratch, bench.beside_runs, bench.with_apache):
             for key, (times, ratios) in rows.items():
                 times.sparkd.append(found["archive"][key])
                 times.apache += [found["apache"][key]] if key in found.get("apache", {}) else []
@@ -545,47 +585,105 @@ def run_scale(bench: Bench, rows: dict[str, Row | None], scratch: Path) -> None:
                 row.sparkd.append(value)
 
 
+def run_rows(bench: Bench, scratch: Path) -> None:
+    """Measure the selected rows with the sparkd that this process imports."""
+    rows: dict[str, Row | None] = defaultdict(lambda: None, bench.rows)
+    # Cache bytecode, as the role does. Otherwise every daemon start and every fence may recompile all of its imports.
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+    os.environ["PYTHONPYCACHEPREFIX"] = str(scratch / "bytecode")
+    if bench.with_apache and (rows["first-result"] or rows["short-jobs"]):
+        run_beside(bench, (rows["first-result"], rows["short-jobs"]), application_rows.submitted, {}, scratch)
+    if bench.with_apache and rows["secure-shuffle"]:
+        run_beside(bench, (rows["secure-shuffle"],), security_rows.shuffle, security_rows.AUTH, scratch)
+    run_archive(bench, scratch / "archive")
+    run_sparkd(bench, rows, scratch)
+    bench.workloads = run_workloads(bench)
+    run_longest_events(bench)
+
+
+def run_group(bench: Bench, keys: list[str], checkout: Path) -> dict[str, Row]:
+    """Measure one round of a group in a new process, which imports the checkout's code. If the process fails, all its rows fail."""
+    print_line(f"{', '.join(keys)}: {'working tree' if checkout == ROOT else 'baseline'} ({checkout})")
+    group = Bench("", bench.runs, bench.apache_runs, bench.with_apache, keys)
+    define(group)
+    with tempfile.TemporaryDirectory(prefix="spark-ha-bench-") as directory:
+        file, log = Path(directory) / "group", Path(directory) / "stderr"
+        file.write_bytes(pickle.dumps(group))
+        command, environ = [sys.executable, checkout / HERE.relative_to(ROOT), "--group", file], checkouts.environment(checkout)
+        with log.open("w") as stderr, subprocess.Popen(command, cwd=checkout, env=environ, stderr=stderr) as process:
+            try:
+                process.wait(GROUP_TIMEOUT_S)
+            except subprocess.TimeoutExpired:
+                print_line(f"  interrupting the measurement after {GROUP_TIMEOUT_S} s")
+                process.send_signal(signal.SIGINT)
+            finally:
+                process.wait()  # An interrupted process still has to stop its daemons.
+        if process.returncode:
+            output = log.read_text(errors="replace").strip() or f"exit code {process.returncode}"
+            print(output, file=sys.stderr)
+            return {key: replace(group.rows.get(key, Row(key)), failed=output.splitlines()[-1][:120]) for key in keys}
+        group = pickle.loads(file.read_bytes())  # noqa: S301 The directory is private.
+    if checkout == ROOT:
+        bench.workloads = group.workloads or bench.workloads
+    return group.rows
+
+
+def run_against(bench: Bench, baseline: Path) -> dict[str, comparison.Comparison]:
+    """Compare each group of the selected rows with the baseline, and add the working tree's values to `bench`."""
+    workloads = [*(f"workload-drivers-{one}" for one in workload_jobs.DRIVER_BURSTS), *(f"workload-{one}" for one in workload_jobs.LOADS)]
+    groups, found = defaultdict(list), {}
+    for key in filter(bench.selects, [*bench.rows, "archive", *workloads, *EVENTS]):
+        groups["first-result" if key == "short-jobs" else next(filter(key.startswith, GROUPS), key)].append(key)
+    for keys in groups.values():
+        found |= comparison.compare(partial(run_group, bench, keys, ROOT), partial(run_group, bench, keys, baseline))
+    for key, one in found.items():
+        apache = bench.rows.get(key, Row(key))
+        bench.rows[key] = replace(one.row, apache=apache.apache + one.row.apache, failed=one.row.failed or apache.failed)
+    return found
+
+
 def main() -> int:
     """Run the benchmark, print the table and return the exit code."""
     parser = argparse.ArgumentParser(prog="make bench", description="Apache's daemons and sparkd measured in one run.")
+    parser.add_argument("--against", metavar="COMMIT", help="also measure this commit's sparkd, and fail on a regression")
     parser.add_argument("--only", default="", help="measure only rows whose key contains one of these words, e.g. kill or rate,memory")
     parser.add_argument("--runs", type=int, default=20, help="number of SIGKILL runs for sparkd (default: %(default)s)")
     parser.add_argument("--apache-runs", type=int, default=3, help="number of runs of Apache's short measurements (default: %(default)s)")
-    parser.add_argument("--no-apache", action="store_true", help="measure only sparkd, without ratios")
+    parser.add_argument("--no-apache", action="store_true", help="do not measure Apache's daemons")
     parser.add_argument("--out", type=Path, help="also write the table to this file")
+    parser.add_argument("--group", type=Path, help=argparse.SUPPRESS)  # See `run_group`.
     given = parser.parse_args()
-    bench = Bench(given.only, given.runs, given.apache_runs)
-    rows = define(bench)
+    if given.group:
+        bench = pickle.loads(given.group.read_bytes())  # noqa: S301 The directory is private.
+        run_rows(bench, given.group.parent)
+        given.group.write_bytes(pickle.dumps(bench))
+        return 0
+    bench, comparisons = Bench(given.only, given.runs, given.apache_runs, not given.no_apache), {}
     with tempfile.TemporaryDirectory(prefix="spark-ha-bench-") as directory:
         scratch = Path(directory)
-        # Cache bytecode, as the role does. Otherwise every daemon start and every fence may recompile all of its imports.
-        os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
-        os.environ["PYTHONPYCACHEPREFIX"] = str(scratch / "bytecode")
-        if not given.no_apache:
+        baseline = None if given.against is None else checkouts.export(ROOT, given.against, scratch / "baseline")
+        rows = define(bench)
+        if bench.with_apache:
             run_apache(bench, rows, scratch)
-            run_beside(bench, (rows["first-result"], rows["short-jobs"]), application_rows.submitted, {}, scratch)
-            run_beside(bench, (rows["secure-shuffle"],), security_rows.shuffle, security_rows.AUTH, scratch)
-        run_archive(bench, scratch / "archive", not given.no_apache)
-        run_sparkd(bench, rows, scratch)
-    workloads = run_workloads(bench)
-    run_longest_events(bench)
-    shown = [row for row in bench.rows.values() if row.apache or row.sparkd or row.failed]
-    if not shown and not workloads:
+        if baseline:
+            comparisons = run_against(bench, baseline)
+        else:
+            run_rows(bench, scratch)
+    shown = {key: row for key, row in bench.rows.items() if row.apache or row.sparkd or row.failed}
+    if not shown and not bench.workloads:
         sys.exit("bench: nothing was measured: --only names no row, or one that --no-apache leaves out")
     about = f"{platform.machine()}, {os.cpu_count()} cores, Python {platform.python_version()}, {time.strftime('%Y-%m-%d')}"
     about += f", load {os.getloadavg()[2]:.1f} (15 min)"
-    table = f"{about}; {time.monotonic() - BEGAN:.0f} s in total\n\n{text(shown)}\n"
-    if workloads:
-        table += f"\n{workloads}\n"
-    print(f"\n{table}")
+    table = f"{about}; {time.monotonic() - BEGAN:.0f} s in total\n\n{text(list(shown.values()))}\n"
+    if bench.workloads:
+        table += f"\n{bench.workloads}\n"
+    if comparisons:
+        table += f"\n{comparison.text(comparisons, given.against)}\n"
+    summary, code = comparison.summary(shown, comparisons)
+    print(f"\n{table}\n{summary}")
     if given.out:
-        given.out.write_text(table)
-    missed = [row.name for row in shown if row.bounded and not row.holds]
-    if missed:
-        print(f"Missed: {'; '.join(missed)}")
-    else:
-        print("All thresholds are met.")
-    return 1 if missed else 0
+        given.out.write_text(f"{table}\n{summary}\n")
+    return code
 
 
 if __name__ == "__main__":

@@ -1,14 +1,15 @@
-"""Formats the result table: median, maximum and run count per implementation, their ratio, and the threshold and its result."""
+"""Formats the result table: median, maximum and run count per implementation, their ratio, and the goal and its result."""
 
 from __future__ import annotations
 
+import math
 import statistics
 from dataclasses import dataclass, field
 
 
 @dataclass
 class Row:
-    """One table row. Values are in `unit`. The thresholds apply to sparkd's median and maximum; `min_bound` applies to the median."""
+    """One table row. Values are in `unit`. The goals apply to sparkd's median and maximum; `min_bound` applies to the median."""
 
     name: str
     unit: str = "s"
@@ -22,8 +23,18 @@ class Row:
     failed: str = ""
 
     @property
+    def error(self) -> str:
+        """The reason why the row is broken, or "". A run that times out has an infinite value."""
+        return self.failed or ("sparkd: a run did not succeed in time" if math.inf in self.sparkd else "")
+
+    @property
+    def more_is_better(self) -> bool:
+        """Whether a higher value is an improvement."""
+        return self.min_bound is not None or self.unit == "/s"
+
+    @property
     def holds(self) -> bool:
-        """Whether all thresholds are met. A row without measurements fails."""
+        """Whether all goals are met. A row without measurements fails."""
         if self.failed or not self.sparkd:
             return False
         median, worst = statistics.median(self.sparkd), max(self.sparkd)
@@ -36,10 +47,8 @@ class Row:
 
     @property
     def bounded(self) -> bool:
-        """Whether the row affects the exit code, because it has a threshold or has failed."""
-        return (
-            bool(self.failed) or self.not_slower or any(bound is not None for bound in (self.median_bound, self.max_bound, self.min_bound))
-        )
+        """Whether the row has a goal."""
+        return self.not_slower or any(bound is not None for bound in (self.median_bound, self.max_bound, self.min_bound))
 
     @property
     def ratio(self) -> float | None:
@@ -47,7 +56,7 @@ class Row:
         if not self.apache or not self.sparkd:
             return None
         ours, theirs = statistics.median(self.sparkd), statistics.median(self.apache)
-        if self.min_bound is not None or self.unit == "/s":  # more is better
+        if self.more_is_better:
             return ours / theirs if theirs else None
         return theirs / ours if ours else None
 
@@ -61,7 +70,7 @@ def show(values: list[float], unit: str) -> str:
 
 
 def bound(row: Row) -> str:
-    """Format the row's thresholds."""
+    """Format the row's goals."""
     parts = []
     if row.median_bound is not None:
         parts.append(f"median < {row.median_bound:g}")
@@ -77,12 +86,12 @@ def bound(row: Row) -> str:
 def text(rows: list[Row]) -> str:
     """Format the table as Markdown, for use in docs/performance.md."""
     lines = [
-        "| measurement | unit | Apache: median / max (n) | sparkd: median / max (n) | times better | threshold | |",
+        "| measurement | unit | Apache: median / max (n) | sparkd: median / max (n) | times better | goal | |",
         "|---|---|---|---|---|---|---|",
     ]
     for row in rows:
         ratio = row.ratio
-        verdict = row.failed or ("-" if not row.bounded else "met" if row.holds else "MISSED")
+        verdict = row.error or ("-" if not row.bounded else "met" if row.holds else "unmet")
         lines.append(
             f"| {row.name}{f' ({row.note})' if row.note else ''} | {row.unit} | {show(row.apache, row.unit)} "
             f"| {show(row.sparkd, row.unit)} | {f'{ratio:.1f}' if ratio else '-'} | {bound(row)} | {verdict} |"
