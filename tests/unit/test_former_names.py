@@ -1,15 +1,24 @@
-"""Programs written for release 0.1.0 can still import every module, class and function."""
+"""Programs that were written for an earlier release keep working, as docs/reference/python-api.md promises."""
 
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+from released_signatures import SNAPSHOT, compatible, current, violations
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 COLLECTION = "ansible_collections.spark_ha.standalone"
 WITH_ANSIBLE = "from ansible.plugins.loader import init_plugin_loader; init_plugin_loader()\n"
+#: These names cannot work with the current code. The changelog gives the reasons.
+REMOVED = {
+    "sparkd.coordination.memory": ["MemoryEnsemble", "MemoryEngine"],
+    "sparkd.core.claims": ["Claim", "Claims"],
+    "sparkd.core.lending": ["withholding_queues", "denied_by"],
+    "sparkd.core.victims": ["Candidate", "Site", "Placement", "Planner"],
+    "sparkd.processes.launch": ["refuse_resources"],
+}
 
 
 def python(program):
@@ -19,22 +28,51 @@ def python(program):
 
 
 def imports(package, prefix=""):
-    rows = [line.split() for line in (HERE / "names-0.1.0.txt").read_text().splitlines() if line.startswith(package)]
+    rows = [line.split() for line in (HERE / "released-names.txt").read_text().splitlines() if line.startswith(package)]
     assert rows
-    return "".join(f"from {prefix}{module} import {', '.join(names or ['__doc__'])}\n" for module, *names in rows)
+    kept = {module: [name for name in names if name not in REMOVED.get(module, ())] for module, *names in rows}
+    kept.pop("sparkd.coordination.memory", None)  # This is the only module path that was removed.
+    return "".join(f"from {prefix}{module} import {', '.join(names or ['__doc__'])}\n" for module, names in kept.items())
 
 
-@pytest.mark.parametrize("package", ["sparkd", "latchkeeper"])
-def test_daemon_names_are_importable(package):
-    python(imports(package))
+def test_released_names_are_importable():
+    collection = imports("plugins", f"{COLLECTION}.") + imports("sparkd.config", f"{COLLECTION}.plugins.module_utils.")
+    python(imports("sparkd") + imports("latchkeeper") + WITH_ANSIBLE + collection)
 
 
-def test_collection_names_are_importable():
-    python(WITH_ANSIBLE + imports("plugins", f"{COLLECTION}."))
+def test_public_modules_keep_their_released_signatures():
+    assert list(violations(SNAPSHOT.read_text().splitlines())) == []
 
 
-def test_sparkd_names_are_importable_through_the_collection():
-    python(WITH_ANSIBLE + imports("sparkd.config", f"{COLLECTION}.plugins.module_utils."))
+@pytest.mark.parametrize("name", ["sparkd.up:UpError", "sparkd.client:Client.submit", "sparkd.up:LocalCluster.master_url"])
+def test_the_removal_of_a_recorded_name_is_reported(monkeypatch, name):
+    recorded = set(current())
+    monkeypatch.delattr(name.replace(":", "."))
+    (message,) = violations(recorded)
+    assert message.startswith(name)
+
+
+@pytest.mark.parametrize("now", ["(a, b=, new=, *, c=)", "(a, b=, *, new=, c=)", "(a=, b=, c=)", "(a, b=, *more, c=, **options)"])
+def test_additions_to_a_signature_are_compatible(now):
+    assert compatible("(a, b=, *, c=)", now)
+
+
+@pytest.mark.parametrize(
+    "now",
+    [
+        pytest.param("(a, b=)", id="removed"),
+        pytest.param("(x, b=, *, c=)", id="renamed"),
+        pytest.param("(b=, a=, *, c=)", id="reordered"),
+        pytest.param("(a, new=, b=, *, c=)", id="inserted"),
+        pytest.param("(a, b, *, c=)", id="default removed"),
+        pytest.param("(a, b=, *, c=, new)", id="new and required"),
+        pytest.param("(a, *, b=, c=)", id="keyword-only"),
+        pytest.param("(a, /, b=, *, c=)", id="positional-only"),
+        pytest.param("", id="not callable"),
+    ],
+)
+def test_other_changes_of_a_signature_are_incompatible(now):
+    assert not compatible("(a, b=, *, c=)", now)
 
 
 def test_a_former_path_is_the_same_module_as_the_current_path():

@@ -10,7 +10,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PLUGINS = "ansible_collections.spark_ha.standalone.plugins"
 #: One layer per string, from the top to the bottom. The packages of one layer do not import each other.
 SPARKD = [
-    "cli packaging",
+    "cli packaging former",
     "commands",
     "master worker up",
     "spark_peers localcluster client fence",
