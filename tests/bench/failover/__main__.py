@@ -33,6 +33,8 @@ ROOT = HERE.parent.parent.parent
 TEST_FOLDERS = ("", "integration", "integration/sparkd", "simulation", "unit", "unit/sparkd")
 for folder in (*(ROOT / "tests" / name for name in TEST_FOLDERS), ROOT / "daemons", ROOT / "collections", HERE):
     sys.path.insert(0, str(folder))
+# The editable installation in .venv would supply the modules that an earlier commit lacks.
+sys.meta_path[:] = [finder for finder in sys.meta_path if not finder.__module__.startswith("__editable__")]
 
 import apache_rows
 import checkouts
@@ -47,7 +49,8 @@ from table import Row, text
 
 from sparkd.up import LocalCluster
 
-BEGAN = time.monotonic()
+#: The process of a group inherits the start time, so that all progress lines use one clock.
+BEGAN = float(os.environ.setdefault("BENCH_BEGAN", str(time.monotonic())))
 #: Rows whose keys begin with the same one of these prefixes are measured together.
 GROUPS = ("server-killed", "server-silent", "rate", "many", "scale", "queue-pass", "upload", "users", "workload-event", "workload")
 GROUP_TIMEOUT_S = 3600
