@@ -13,6 +13,7 @@ from ansible import constants
 from ansible.errors import AnsibleActionFail, AnsibleError
 from ansible.utils.color import stringc
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import reachability
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import NO_PYTHON, Cluster, Host, judge, lacks_python
@@ -33,7 +34,9 @@ class ActionModule(DocumentedAction):
     def execute(self, args: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:
         """Return the report; ``again`` is true if the role should probe the hosts again."""
         cluster = Cluster(**args["cluster"])
-        hosts, skipped = _hosts(variables, KNOWN_GROUPS[1:] if cluster.external else KNOWN_GROUPS)
+        # A play can also set these variables, and hostvars does not contain a play's variables.
+        disabled = [name for name in PROTECTIONS if not as_bool(self._templar.template(variables.get(name)))]
+        hosts, skipped = _hosts(variables, KNOWN_GROUPS[1:] if cluster.external else KNOWN_GROUPS, disabled)
         report = runnable(judge(cluster, hosts, time.time()))
         report["skipped_workers"] = skipped
         # `skipped` lists the workers that were unreachable at the start of this playbook run. They cannot rejoin the run, and Ansible
@@ -76,10 +79,11 @@ class ActionModule(DocumentedAction):
             result["table_shown"] = True  # The callback concise repeats the verdict at the end of the run.
 
 
-def _hosts(variables: Mapping[str, Any], wanted: Sequence[str]) -> tuple[list[Host], list[str]]:
+def _hosts(variables: Mapping[str, Any], wanted: Sequence[str], disabled: Sequence[str]) -> tuple[list[Host], list[str]]:
     """Return all hosts of the `wanted` groups with their probe results, and the names of the skipped workers.
 
     A worker is skipped if the preflight checks could not reach it. Unreachable hosts are also included in the first list.
+    `disabled` has the security variables that are false in this run.
     """
     members = {group: set(variables["groups"].get(group, [])) for group in wanted}
     in_run = set(variables["ansible_play_hosts_all"])
@@ -95,7 +99,7 @@ def _hosts(variables: Mapping[str, Any], wanted: Sequence[str]) -> tuple[list[Ho
             response = registered["__preflight_host"]
             skipped.append(name)
         if response.get("probe") is not None and not response.get("unreachable"):
-            unset = frozenset(variable for variable in PROTECTIONS if variable not in registered)
+            unset = frozenset(variable for variable in disabled if variable not in registered)
             hosts.append(Host(name, groups, response["probe"], address=_address(known), unset=unset))
         else:
             error = NO_PYTHON if lacks_python(response) else in_one_line(str(response.get("msg", "")))[:400]

@@ -335,7 +335,6 @@ def main() -> None:
             "connect": connect.result() if connect else None,
             "external": [other.result() for other in others],
             "certificates": security_probe.certificates(),
-            "protections": security_probe.protections(Path(want["spark_defaults"]).parent) if want["spark_defaults"] else [],
             "exposed": exposed.result(),
             "switching": os.path.lexists(security_probe.SWITCH_MARKER),
             "unrotated": security_probe.unrotated(time.time()),

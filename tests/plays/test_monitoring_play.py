@@ -48,3 +48,11 @@ def test_credentials_come_from_the_first_usable_master(tmp_path: Path) -> None:
     directories = [f"-e{name}={tmp_path}" for name in ("cluster_tls_dir", "cluster_access_dir")]
     _, output = run(tmp_path / "hosts.json", ROOT / "playbooks/monitoring.yml", "-v", *directories)
     assert "ok: [down -> usable]" in output, output
+
+
+def test_a_run_that_lacks_cluster_secure_keeps_the_credentials(tmp_path):
+    (tmp_path / "out/secure-spark").mkdir(parents=True)
+    (tmp_path / "hosts.ini").write_text("[spark_masters]\nm ansible_connection=local\n")
+    code, output = run(tmp_path / "hosts.ini", ROOT / "playbooks/monitoring.yml", "-e", f"monitoring_dir={tmp_path}/out")
+    assert code != 0 and "cluster_secure is not set" in output, output
+    assert [path.name for path in (tmp_path / "out").iterdir()] == ["secure-spark"]

@@ -36,6 +36,7 @@ USERS = SECURE | {"spark_separate_users": True}
 USERS_FILES = SECURE_FILES | {"/etc/spark/spark-env.sh": "_spark_ha_options='-Dspark.sparkd.separateUsers=true'\n"}
 MASTER = {"/etc/systemd/system/spark-master.service": ""}
 OWN_TLS = {"/etc/zookeeper/zoo.cfg": "clientPort=2181\nsslQuorum=true\nssl.keyStore.location=/etc/pki/zookeeper.pem\n"}
+EXTERNAL_TLS = {"/etc/spark-ha/tls/expiry.json": '{"certificates": [{"path": "/a/zookeeper.pem", "not_after": 1, "renew_after": 1}]}'}
 UNFINISHED = {security_probe.MARKER: ""}
 
 
@@ -153,6 +154,7 @@ def test_a_switch_keeps_the_daemons_and_the_state_store(
         (OPEN, USERS_FILES | UNFINISHED, ["cluster_secure"]),
         (SECURE, USERS_FILES, ["spark_separate_users"]),
         (OPEN, OPEN_FILES | {"/etc/zookeeper/zoo.cfg": security_probe.ZOOKEEPER_TLS}, ["zookeeper_tls"]),
+        (OPEN, OPEN_FILES | EXTERNAL_TLS, ["zookeeper_tls"]),
         (OPEN | {"cluster_secure": "false"}, USERS_FILES, []),
         (SECURE | {"spark_separate_users": False}, USERS_FILES, []),
         (OPEN | {"cluster_secure": True}, SECURE_FILES, []),

@@ -159,13 +159,12 @@ def test_secrets_of_the_open_cluster_are_reported_until_they_are_invalid(tmp_pat
 
 
 @pytest.mark.parametrize(("secure", "unset"), [(False, "cluster_secure"), (True, "spark_separate_users")])
-def test_a_missing_security_variable_is_named(tmp_path, monkeypatch, secure, unset):
-    monkeypatch.setattr(security_probe, "EXPIRY_FILE", tmp_path / "expiry.json")
-    (tmp_path / "expiry.json").write_text(json.dumps({"certificates": CERTIFICATES}))
-    (tmp_path / "spark-env.sh").write_text("-Dspark.sparkd.separateUsers=true")
-    probe = {"master": {"web_url": "http://a:8080", "error": "HTTP 400"}, "protections": security_probe.protections(tmp_path)}
+def test_a_missing_security_variable_is_named(secure, unset):
+    certificates = [*CERTIFICATES, CERTIFICATES[0] | {"path": "/tls/application-web.pem"}]
+    probe = {"master": {"web_url": "http://a:8080", "error": "HTTP 400"}, "certificates": certificates}
     host, cluster = Host("a", frozenset({"spark_masters"}), probe), replace(SECURE, secure=secure)
     assert "variable_missing" not in [problem["code"] for problem in judge(cluster, [host])["problems"]]
     result = judge(cluster, [replace(host, unset=frozenset({unset}))])
     assert f"{unset} is not set" in result["verdict"]
     assert ("master_down" in [problem["code"] for problem in result["problems"]]) == secure
+    assert (" down " in render(result)) == secure

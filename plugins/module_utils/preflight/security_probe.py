@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security_probe import SWITCH_MARKER, separates_users
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security_probe import SWITCH_MARKER, certificates
 
 MARKER = SWITCH_MARKER
 #: Only the hosts of a secure cluster have this file.
@@ -47,7 +47,8 @@ def probe(request: Mapping[str, Any], root: Path = Path("/")) -> dict[str, Any]:
     return {
         "services": [name for name in ("master", "worker") if exists(f"{UNIT_DIRECTORY}/spark-{name}.service")],
         "secure": exists(WEB_CA),
-        "users": separates_users(root / str(conf_dir).lstrip("/")),
+        "users": "spark.sparkd.separateUsers=true" in read(f"{conf_dir}/spark-env.sh"),
+        "certificates": certificates(root),
         "user_files": exists(f"{conf_dir}/users"),
         "unfinished": exists(MARKER),
         "secret": fingerprint(_property(defaults, "spark.authenticate.secret")),

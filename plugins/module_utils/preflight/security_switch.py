@@ -86,6 +86,8 @@ def forgotten(needs: ByHost, facts: ByHost) -> list[Problem]:
         if (state := found.get("security")) and needs.get(host):
             wanted = needs[host]["security"]
             deployed = [name for name, key in zip(security.PROTECTIONS, ("secure", "users", "zookeeper_tls"), strict=True) if state[key]]
+            # The certificates also cover an external ensemble, and configuration directories whose variables are missing too.
+            deployed += security.protections(state["certificates"])
             if name := security.forgotten(deployed, wanted["unset"], wanted["secure"]):
                 hosts.setdefault(name, []).append(host)
     problem = "The cluster was deployed with this setting on, and the default would turn it off."

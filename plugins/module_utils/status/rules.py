@@ -221,7 +221,8 @@ def _check_security(cluster: Cluster, probes: Mapping[str, Mapping[str, Any]], n
 
 def _check_forgotten(cluster: Cluster, hosts: Sequence[Host], found: _Findings) -> None:
     """Record a security variable that the run lacks. Probes without credentials fail, so their findings are removed."""
-    names = (security.forgotten(host.probe.get("protections", ()), host.unset, cluster.secure) for host in hosts if host.probe)
+    deployed = ((security.protections(host.probe.get("certificates", ())), host.unset) for host in hosts if host.probe)
+    names = (security.forgotten(protections, unset, cluster.secure) for protections, unset in deployed)
     if name := next(filter(None, names), ""):
         if not cluster.secure:
             found.problems[:] = [problem for problem in found.problems if problem.code == "host_lost"]

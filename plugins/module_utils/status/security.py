@@ -14,8 +14,8 @@ Probes = Mapping[str, Mapping[str, Any]]
 #: A certificate that is due for renewal causes a warning during its last WARNING_S seconds.
 WARNING_S = 30 * 86400
 RENEW = "run ansible-playbook site.yml; if the inventory supplies the certificate, replace it first"
-#: The variables that only an explicit false may turn off.
-PROTECTIONS = ("cluster_secure", "spark_separate_users", "zookeeper_tls")
+#: The variables that only an explicit false may turn off, each with a certificate file that exists only while the variable is true.
+PROTECTIONS = {"cluster_secure": "web.pem", "spark_separate_users": "application-web.pem", "zookeeper_tls": "zookeeper.pem"}
 SET_EXPLICITLY = "pass the missing -e option or group_vars file, or set {0}: true. To turn the setting off, set {0}: false"
 SERVICES = {
     "master": "the master's web UI",
@@ -24,6 +24,11 @@ SERVICES = {
     "history": "the history server",
     "zookeeper": "the ZooKeeper server",
 }
+
+
+def protections(installed: Collection[Mapping[str, Any]]) -> list[str]:
+    """Return the variables that were true when a host got these certificates."""
+    return [name for name, file in PROTECTIONS.items() if any(certificate["path"].endswith(f"/{file}") for certificate in installed)]
 
 
 def forgotten(deployed: Collection[str], unset: Collection[str], secure: bool) -> str:

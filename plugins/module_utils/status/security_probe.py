@@ -11,7 +11,6 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import pages
 
 #: The role `certificates` writes this file on each host of a secure cluster. All users can read it.
@@ -27,29 +26,13 @@ PATHS = {"master": "/json/status", "rest": "/v1/submissions/status/none", "worke
 UNENCRYPTED, UNAUTHENTICATED = "unencrypted", "unauthenticated"
 
 
-def certificates() -> list[dict[str, Any]]:
+def certificates(root: Path = Path("/")) -> list[dict[str, Any]]:
     """Return the path, the expiry time and the renewal time of each certificate file. An open cluster has no certificates."""
     try:
-        entries = json.loads(EXPIRY_FILE.read_text(encoding="utf-8"))["certificates"]
+        entries = json.loads((root / EXPIRY_FILE.relative_to("/")).read_text(encoding="utf-8"))["certificates"]
         return [{"path": str(one["path"]), "not_after": int(one["not_after"]), "renew_after": int(one["renew_after"])} for one in entries]
     except (OSError, ValueError, KeyError, TypeError):
         return []
-
-
-def separates_users(conf_dir: Path) -> bool:
-    """Return whether a Spark configuration directory was deployed with separate users."""
-    return "spark.sparkd.separateUsers=true" in untrusted_files.text_or_empty(conf_dir / "spark-env.sh")
-
-
-def protections(conf_dir: Path) -> list[str]:
-    """Return the variables of security.PROTECTIONS that are on for this host. This needs no root."""
-    names = {Path(certificate["path"]).name for certificate in certificates()}
-    found = {
-        "cluster_secure": "web.pem" in names,
-        "spark_separate_users": separates_users(conf_dir),
-        "zookeeper_tls": "zookeeper.pem" in names,
-    }
-    return [name for name, is_on in found.items() if is_on]
 
 
 def unrotated(now_s: float, file: Path | None = None) -> list[str]:

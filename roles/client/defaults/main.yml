@@ -6,4 +6,4 @@ client_role: operator # An operator can submit and kill applications.
 # Directory of the bundle on the controller, which is created with mode 0700.
 client_dir: "{{ cluster_output_dir }}/clients/{{ cluster_name }}-{{ client_name }}"
 client_host_names: [] # Names and IP addresses of the client's machine, for the certificate of its drivers' web UIs (secure clusters only).
-client_spark_defaults: {} # Additional properties for the bundle's spark-defaults.conf. The bundle does not include spark_defaults.
+client_spark_defaults: {} # Additional properties for the bundle's spark-defaults.conf.

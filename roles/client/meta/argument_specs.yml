@@ -26,6 +26,8 @@ argument_specs:
         elements: str
         default: []
       client_spark_defaults:
-        description: Additional properties for the bundle's spark-defaults.conf. The bundle does not include spark_defaults.
+        description: >-
+          Additional properties for the bundle's spark-defaults.conf. The bundle does not include spark_defaults, except for the Hadoop
+          umask of separate users.
         type: dict
         default: {}
