@@ -16,7 +16,7 @@
         - {unit: "{{ cluster_unit_zookeeper }}", user: zookeeper, wanted: "{{ cluster_is_zookeeper }}"}
         - {unit: "{{ cluster_unit_master }}", user: "{{ 'spark-master' if secure else spark_user }}", wanted: "{{ cluster_is_master }}"}
         - {unit: "{{ cluster_unit_worker }}", user: "{{ spark_user }}", wanted: "{{ cluster_is_worker }}"}
-        - {unit: "{{ cluster_unit_shuffle }}", user: "{{ spark_user }}", wanted: "{{ cluster_has_shuffle }}"}
+        - {unit: "{{ cluster_unit_shuffle }}", user: "{{ cluster_shuffle_user }}", wanted: "{{ cluster_has_shuffle }}"}
         - {unit: "{{ cluster_unit_history }}", user: "{{ spark_user }}", wanted: "{{ cluster_is_history }}"}
       loop_control:
         label: "{{ item.unit }}"
@@ -46,7 +46,7 @@
   roles: [cluster]
   tasks:
     - &seen
-      name: Skip this play in CI, which ran it before the migration
+      name: Skip this play in the shortened scenario, which ran it before the migration
       ansible.builtin.meta: end_play
       when: brief and site_daemons is defined
 
@@ -113,7 +113,7 @@
   tasks:
     - name: Run one driver per worker concurrently
       ansible.builtin.shell: |
-        su - {{ spark_user }} -s /bin/bash -c '
+        su - {{ cluster_job_user }} -s /bin/bash -c '
           set -eu
           for n in {{ cluster_workers | join(" ") }}; do sparkd submit --wait --memory 64m -- /bin/sleep 5 & pids="${pids:-} $!"; done
           for pid in $pids; do wait $pid; done
@@ -140,7 +140,8 @@
         _drivers: "{{ (_finished | sort(attribute='id'))[-(cluster_workers | length) :] }}"
 
     - name: Run a plain UDF and a pandas UDF with spark_python_packages
-      when: spark_python_packages | default([]) | length > 0 and spark_daemons == 'sparkd'
+      # With separate users, the users' own jobs run these UDFs.
+      when: not cluster_option.spark_separate_users and spark_python_packages | default([]) | length > 0 and spark_daemons == 'sparkd'
       run_once: true
       become: true
       block:

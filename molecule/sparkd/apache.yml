@@ -25,7 +25,7 @@
   ansible.builtin.import_playbook: ../shared/handed_over.yml
   vars: *apache
 
-# CI has already run these commands with sparkd.
+# The shortened scenario has already run these commands with sparkd.
 - name: Run the commands from the README
   ansible.builtin.import_playbook: ../shared/verbs.yml
   vars: *apache

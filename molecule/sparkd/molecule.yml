@@ -1,7 +1,7 @@
 ---
 # Deploys a secure sparkd cluster with ZooKeeper recovery and the shuffle service on three hosts, one of which initially accepts only a
 # password. Runs drills under real applications, the security checks, every command in the README, and a restore into a rebuilt cluster.
-# Then turns security off, migrates to Apache's daemons and repeats the commands. CI skips the slow steps that other tests also cover.
+# Then turns security off, migrates to Apache's daemons and repeats the commands.
 scenario:
   test_sequence:
     - destroy

@@ -1,11 +1,6 @@
 ---
-- name: Create an account that exists before the cluster
-  hosts: all
-  gather_facts: false
-  become: true
-  tasks:
-    - name: Create the account
-      ansible.builtin.user: {name: bob, uid: 4242, shell: /bin/bash}
+- name: Prepare the hosts for the users' jobs
+  ansible.builtin.import_playbook: hosts.yml
 
 - name: Deploy a secure cluster without separate users
   hosts: localhost

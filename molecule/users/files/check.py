@@ -30,6 +30,7 @@ OTHER = {"alice": "bob", "bob": "alice"}
 OPERATOR = "spark-ha"
 PROJECT, RUN, PRIVATE = Path(__file__).with_name("project"), Path("/srv/shared/run"), Path("/etc/spark/users")
 WORK, HISTORY, WAREHOUSE = Path("/var/lib/spark/work"), Path("/srv/shared/history"), Path("/srv/shared/warehouse")
+BUNDLE = Path("/srv/shared/bundle")
 SMALL = "--driver-memory 512m --executor-memory 512m --executor-cores 1"
 SERVICES = ("zookeeper", "spark-master", "spark-worker", "spark-shuffle", "spark-history", "spark-connect")
 DAEMON_SECRETS = (
@@ -59,9 +60,9 @@ def expect(condition: object, *details: object) -> None:
         raise AssertionError("\n".join(map(str, details)))
 
 
-def until(find: Callable[[], Any]) -> Any:
+def until(find: Callable[[], Any], timeout_s: float = 500) -> Any:
     """Return the first true result of a function."""
-    deadline = time.monotonic() + 500
+    deadline = time.monotonic() + timeout_s
     while not (found := find()):
         expect(time.monotonic() < deadline, "timed out")
         time.sleep(0.5)
@@ -127,8 +128,20 @@ def ask(user: str, name: str) -> Any:
     return json.loads(response.read_text())
 
 
+def has_history() -> bool:
+    """Return whether the scenario has a history server."""
+    return HISTORY.exists()
+
+
+def bundle_is_private() -> None:
+    """Verify that bob's bundle sets the umask. Then remove the property, which the worker must supply for older bundles."""
+    path, line = BUNDLE / "spark-defaults.conf", "spark.hadoop.fs.permissions.umask-mode 077\n"
+    expect(line in path.read_text(), "the bundle has no umask")
+    path.write_text(path.read_text().replace(line, ""))
+
+
 def start() -> None:
-    """Start alice's job in client mode, and bob's job in cluster mode from an uploaded project."""
+    """Start alice's job in client mode, and bob's job in cluster mode from his client bundle and an uploaded project."""
     for directory in (RUN, *(WAREHOUSE / user for user in ACCOUNTS)):
         shutil.rmtree(directory, ignore_errors=True)
     for user, account in ACCOUNTS.items():
@@ -136,10 +149,11 @@ def start() -> None:
         shutil.chown(RUN / user, account)
     options = f"{SMALL} --total-executor-cores 2"
     shell(ACCOUNTS["alice"], f"setsid -f spark-submit {options} {PROJECT}/steady.py {RUN}/alice >{RUN}/alice/log 2>&1 </dev/null")
-    shell(ACCOUNTS["bob"], f"cd {PROJECT} && sparkd submit {options} --working-dir . --py steady.py -- {RUN}/bob")
+    shell("root", f"grep extraJavaOptions /etc/spark/spark-defaults.conf >>{BUNDLE}/spark-defaults.conf && chown -R bob {BUNDLE}")
+    shell(ACCOUNTS["bob"], f". {BUNDLE}/env.sh && cd {PROJECT} && sparkd submit {options} --working-dir . --py steady.py -- {RUN}/bob")
     for user in ACCOUNTS:
         expect(ask(user, "sum") == sum(range(1000)))
-    (RUN / "leader").write_text(state()["leader"])
+    expect(ask("bob", "udfs") == [42, 42])
 
 
 def files_of(user: str) -> dict[str, list[Path]]:
@@ -154,7 +168,7 @@ def files_of(user: str) -> dict[str, list[Path]]:
         "work directory": [path for path in work if path.name not in ("stdout", "stderr")],
         "shuffle data": [path for path in scratch if path.name.startswith("shuffle_")],
         "scratch files": [path for path in scratch if not path.name.startswith("shuffle_")],
-        "event log": [path for name in ids for path in HISTORY.glob(f"{name}*")],
+        **({"event log": [path for name in ids for path in HISTORY.glob(f"{name}*")]} if has_history() else {}),
         "table": list((WAREHOUSE / user).glob("*")),
         "private files": list((PRIVATE / account).glob("*")),
         "environment": [Path("/proc", pid, "environ") for pid in processes(account)],
@@ -186,7 +200,8 @@ def list_targets() -> None:
 
 def files_are_denied() -> None:
     """Try each target from each user's executors, driver and login shell, and from the Connect server's account."""
-    for user, account in {**ACCOUNTS, "connect": "spark-connect"}.items():
+    connect = {"connect": "spark-connect"} if Path("/etc/systemd/system/spark-connect.service").exists() else {}
+    for user, account in (ACCOUNTS | connect).items():
         results = [json.loads(shell(account, f"/opt/spark-ha/python3 {PROJECT}/attempts.py {RUN}").stdout)]
         if user in ACCOUNTS:
             results += ask(user, "attempts")
@@ -195,10 +210,16 @@ def files_are_denied() -> None:
             expect(ran_as == account, f"{user}'s code ran as {ran_as}")
             expect(all(entry[0] == user for entry in allowed), f"{user} on {host} may:", *(entry for entry in allowed if entry[0] != user))
             own = {entry[1] for entry in allowed}
-            expect(user not in ACCOUNTS or own >= {"shuffle data", "event log", "table", "private files", "process"}, user, host, own)
+            needed = {"shuffle data", "table", "private files", "process", *(["event log"] if has_history() else [])}
+            expect(user not in ACCOUNTS or own >= needed, user, host, own)
     for user, account in ACCOUNTS.items():
         table = WAREHOUSE / OTHER[user]
         expect(shell(account, f"mv {table} {table}.moved || rm -r {table}", check=False).returncode and (table / "_SUCCESS").exists())
+
+
+def connect_is_private() -> None:
+    """Verify that the Connect server has its own account, and that users without the grant cannot read its token."""
+    for account in ACCOUNTS.values():
         expect(shell(account, "cat /etc/spark/connect.env", check=False).returncode and Path("/etc/spark/connect.env").exists())
     expect(processes("spark-connect"), "the Connect server does not run as spark-connect")
 
@@ -229,11 +250,27 @@ def routes_are_denied() -> None:
 
 
 @everywhere
-def kill_leader() -> None:
-    """Kill the leader, if it runs on this host."""
+def record_processes() -> None:
+    """Record the jobs' JVMs on this host, and the leader."""
     (RUN / f"{HERE}.pids").write_text(str([processes(account) for account in ACCOUNTS.values()]))
-    if (RUN / "leader").read_text() == HERE:
+    (RUN / f"{HERE}.leader").write_text(state()["leader"])
+
+
+@everywhere
+def kill_leader() -> None:
+    """Kill the recorded leader if it runs on this host, and verify that the fence removes its latch."""
+    if (RUN / f"{HERE}.leader").read_text() == HERE:
+        helpers = shell("root", f"pgrep -P {main_pid('spark-master')}", check=False).stdout.split()
+        expect(helpers, "the master has no fence process")
+        since = time.time()
         subprocess.run(["systemctl", "kill", "--signal=KILL", "--kill-who=main", "spark-master"], check=True)
+        until(lambda: "event=fence result='fenced'" in shell("root", f"journalctl -t spark-master -S @{since:.3f}").stdout, 60)
+        expect(state()["leader"] != HERE, "the leader has not changed")
+
+
+def main_pid(unit: str) -> str:
+    """Return the process id of a service."""
+    return subprocess.check_output(["systemctl", "show", "--property=MainPID", "--value", unit], text=True).strip()
 
 
 @everywhere
@@ -245,10 +282,10 @@ def restart_worker() -> None:
 @everywhere
 def jobs_continue() -> None:
     """Verify that both jobs compute the right result with the same processes."""
-    expect(state()["leader"] != (RUN / "leader").read_text(), "the leader has not changed")
     user = list(ACCOUNTS)[HOSTS.index(HERE)]
     expect(work_of(user) and ask(user, "sum") == sum(range(1000)))
-    expect((RUN / f"{HERE}.pids").read_text() == str([processes(account) for account in ACCOUNTS.values()]), "a process was replaced")
+    # The JVMs of a job that has just failed may still be exiting.
+    until(lambda: (RUN / f"{HERE}.pids").read_text() == str([processes(account) for account in ACCOUNTS.values()]), 60)
 
 
 def finish() -> None:
@@ -260,21 +297,27 @@ def finish() -> None:
     found = state()
     ended = {entry["id"]: entry["state"] for entry in found["completedapps"] + found["completeddrivers"]}
     expect({ended[name] for name in ids} == {"FINISHED"}, ended)
+    if not has_history():
+        return
     url = f"{found['leader']}:8080/history-server/api/v1/applications"
     until(lambda: all(name in request(token(ACCOUNTS["alice"]), "GET", url)[1] for name in ids if name.startswith("app-")))
     expect(request(token(ACCOUNTS["bob"]), "GET", url)[0] == 403)
 
 
 def memory_limit() -> None:
-    """Exceed the limit in alice's executor, while bob runs a pandas job with the default memory settings."""
+    """Exceed the limit in alice's executor."""
     options = f"{SMALL} --total-executor-cores 1 --conf spark.task.maxFailures=1"
     driver = shell(ACCOUNTS["alice"], f"sparkd submit {options} --py {PROJECT}/short.py -- greedy").stdout.strip()
-    output = shell(ACCOUNTS["bob"], f"spark-submit --total-executor-cores 2 {PROJECT}/short.py pandas").stdout
-    expect("result 5050" in output, output)
     expect(shell(ACCOUNTS["alice"], f"sparkd status --wait {driver}", check=False).returncode == 1, "the greedy job did not fail")
     log = shell(ACCOUNTS["alice"], f"sparkd logs {driver} 2>&1").stdout
     reason = "".join(re.findall(r"SparkException: Job aborted.*", log))
     expect(all(text in reason for text in ("memory limit", "1152 MiB", "peak", "spark.executor.memoryOverhead")), reason or log[-3000:])
+
+
+def pandas_fits() -> None:
+    """Run a pandas job with the default memory settings."""
+    output = shell(ACCOUNTS["bob"], f"spark-submit --total-executor-cores 2 {PROJECT}/short.py pandas").stdout
+    expect("result 5050" in output, output)
 
 
 def runs_as(account: str, options: str = "") -> subprocess.CompletedProcess[str]:
@@ -352,6 +395,36 @@ def shared_secret_is_rejected() -> None:
     """Verify that the leader accepts a user's secret, but not the shared secret."""
     expect(is_accepted(secret_in(PRIVATE / "spark-carol/spark-defaults.conf")))
     expect(not is_accepted(secret_in(Path("/root/shared.conf"))))
+
+
+def records() -> dict[str, list[Any]]:
+    """Return the fields of all workers, drivers and applications that an upgrade must keep."""
+    found, fields = state(), ("state", "owner", "starttime", "worker", "cores", "memory")
+    kinds = ("workers", "activedrivers", "completeddrivers", "activeapps", "completedapps")
+    return {entry["id"]: [entry.get(field) for field in fields] for kind in kinds for entry in found[kind]}
+
+
+def before_upgrade() -> None:
+    """Queue a driver that fits on no worker, and record the cluster's state."""
+    shell(OPERATOR, "sparkd submit --memory 64m --cores 64 -- /bin/true")
+    before = records()
+    expect({values[0] for name, values in before.items() if name.startswith("driver")} == {"SUBMITTED", "RUNNING", "FINISHED"}, before)
+    (RUN / "records").write_text(json.dumps(before))
+
+
+@everywhere
+def daemons_are_current() -> None:
+    """Verify that the master and the worker have started since sparkd was installed, and record the leader."""
+    installed = Path("/opt/sparkd/current").lstat().st_mtime
+    for unit in ("spark-master", "spark-worker"):
+        expect(Path(f"/run/{unit}/started-with").stat().st_mtime > installed, f"{unit} runs the previous release")
+    (RUN / f"{HERE}.leader").write_text(state()["leader"])
+
+
+def records_are_kept() -> None:
+    """Verify that the state from before the upgrade is complete."""
+    before, after = json.loads((RUN / "records").read_text()), records()
+    expect(before == after, before, after)
 
 
 if __name__ == "__main__":

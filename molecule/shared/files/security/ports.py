@@ -148,6 +148,16 @@ def pyspark(address: Address) -> str:
     return "requires the driver's token"
 
 
+def python_workers(address: Address) -> str:
+    """Verify that an executor's Python daemon rejects a wrong token."""
+    with socket.create_connection(address, TIMEOUT_S) as connection:
+        connection.sendall(struct.pack(">i", 5) + b"wrong")
+        # The response is the process id, followed by a text with its length.
+        if not (received := connection.makefile("rb").read(11)).endswith(b"err"):
+            raise UnprotectedError(f"responded with {received!r}")
+    return "requires the executor's token"
+
+
 HTTPS = partial(client_certificate, b"GET / HTTP/1.0\r\n\r\n")
 #: Each entry is (ports, description, check).
 KNOWN: tuple[tuple[range | tuple[int, ...], str, Callable[[Address], str]], ...] = (
@@ -172,7 +182,8 @@ def holder(port: int) -> str:
     """Return the command line of the application or daemon that listens on a port, or an empty string."""
     # In a container, only the owner of a process may inspect its sockets.
     query = ["ss", "-Htlnp", f"sport = :{port}"]
-    listing = "".join(subprocess.check_output(["runuser", "-u", user, "--", *query], text=True) for user in ("spark", "submitter"))
+    users = set(subprocess.check_output(["ps", "-C", "java", "-o", "user:32="], text=True).split())
+    listing = "".join(subprocess.check_output(["runuser", "-u", user, "--", *query], text=True) for user in users)
     pid = re.search(r"pid=(\d+)", listing)
     return Path(f"/proc/{pid[1]}/cmdline").read_text() if pid else ""
 
@@ -185,7 +196,9 @@ def identify(bound: str, port: int) -> tuple[str, Callable[[Address], str]]:
     command = holder(port)
     if "org.apache.spark.deploy.history.HistoryServer" in command:
         return "history server over HTTP", redirect
-    if "application.py" in command and ipaddress.ip_address(bound).is_loopback:
+    if "pyspark.daemon" in command and ipaddress.ip_address(bound).is_loopback:
+        return "Python workers on loopback", python_workers
+    if re.search("application.py|steady.py|pyspark-shell", command) and ipaddress.ip_address(bound).is_loopback:
         return "PySpark on loopback", pyspark
     raise UnprotectedError(f"unknown port of {command[:200] or 'another user'!r}")
 

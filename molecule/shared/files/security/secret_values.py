@@ -12,7 +12,8 @@ PATTERNS = {
     "var/lib/spark/secrets/*": r"^[\w.-]{16,}",
     "etc/spark/operator.token": r"\S+",
     "etc/spark-ha/access/token": r"\S+",
-    "etc/spark/spark-defaults.conf": r"(?<=^spark\.authenticate\.secret )\S+",
+    "etc/spark/users/*/token": r"\S+",
+    "etc/spark/**/spark-defaults.conf": r"(?<=^spark\.authenticate\.secret )\S+",
     "etc/spark-ha/**/*.pem": r"BEGIN [A-Z ]*PRIVATE KEY-----\n.*\n(.*)",
 }
 

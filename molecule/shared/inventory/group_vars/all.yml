@@ -51,7 +51,7 @@ services: >-
 
 secure: "{{ cluster_secure | default(false) | bool }}"
 
-# CI skips checks that another step or test also covers (see the Makefile).
+# A shortened scenario skips the checks that another step also covers.
 brief: "{{ lookup('ansible.builtin.env', 'MOLECULE_DRILLS') | length > 0 }}"
 
 # A container shares the kernel's boot id, and it restarts when its systemd exits.

@@ -1,0 +1,1 @@
+../../../../shared/inventory/group_vars/all.yml

@@ -1,0 +1,21 @@
+---
+- name: Write a client bundle
+  ansible.builtin.import_playbook: ../users/bundle.yml
+
+- name: Run two users' jobs
+  hosts: all
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Start the jobs, and verify that each user is denied the other's work
+      ansible.builtin.include_tasks: ../users/tasks/step.yml
+      loop: [bundle_is_private, start, list_targets, files_are_denied, routes_are_denied, queues]
+
+    - name: Verify the ports, and search for secrets
+      ansible.builtin.import_tasks: ../shared/tasks/exposure.yml
+      vars: {driver_host: ha1}
+
+    - name: Verify that the jobs survive a leader kill, worker restarts and another job's memory kill
+      ansible.builtin.include_tasks: ../users/tasks/step.yml
+      loop: [record_processes, kill_leader, restart_worker, memory_limit, jobs_continue, finish]

@@ -1,0 +1,22 @@
+---
+# CI runs this scenario. It deploys the variables of inventory/example, with separate users, job limits and the shuffle service.
+scenario:
+  test_sequence:
+    - create
+    - prepare
+    - converge
+    - verify ../shared/remember.yml
+    - idempotence
+    - side_effect forgotten.yml
+    - verify ../shared/unchanged.yml
+    - verify
+    - side_effect ../../playbooks/drills/leader_kill.yml
+    - side_effect
+    - side_effect ../shared/degraded.yml
+    - side_effect ../shared/verbs.yml
+    - side_effect ../shared/gone.yml
+    - destroy
+ansible:
+  playbooks:
+    prepare: prepare.yml
+    side_effect: jobs.yml

@@ -1,0 +1,5 @@
+---
+# The example inventory is not used, because it may set variables that the previous release rejects.
+cluster_secure: true
+spark_python_packages: ["pandas>=2.2,<3", "pyarrow>=18"]
+previous_checkout: "{{ lookup('ansible.builtin.env', 'MOLECULE_PROJECT_DIRECTORY') }}/.cache/previous-release"

@@ -1,0 +1,1 @@
+../../example/inventory/hosts.yml
