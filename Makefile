@@ -7,6 +7,8 @@ MAKEFLAGS += --no-print-directory
 
 INVENTORY ?= inventory/lab
 SCENARIO ?= default
+# The commit from which `make release-check` upgrades a cluster.
+export PREVIOUS_RELEASE ?= c0fee45f
 bin := .venv/bin
 play := $(bin)/ansible-playbook -i $(INVENTORY)
 stage := scripts/stage
@@ -80,7 +82,7 @@ slowest := --durations 10 --durations-min 10
 test: check integration-core ## Run ruff, mypy, unit tests, the fault simulation and a few tests with real ZooKeeper and Spark
 
 .PHONY: test-extra
-test-extra: lint workloads molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root, takes up to an hour)
+test-extra: lint workloads molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root, takes half an hour)
 
 .PHONY: check
 check: lint-python unit ## Run ruff, mypy, unit tests and the fault simulation
@@ -114,6 +116,11 @@ unit: tools-check ## Run unit tests and the fault simulation
 workloads: tools-check ## Check the scheduler's efficiency on simulated workloads
 	@$(stage) "Workload simulations" pytest -q -n 2 $(slowest) $(workload_tests)
 
+.PHONY: simulations
+simulations: tools-check ## Run the simulations with more and other seeds: make simulations SEED=5000
+	@$(stage) "Simulations-" env SPARKD_FIRST_SEED=$(SEED) SPARKD_SIM_SEEDS=2000 SPARKD_DATA_LOSS_SEEDS=200 SPARKD_QUEUE_SEEDS=1000 \
+	  pytest -q -n auto $(slowest) tests/simulation --ignore $(workload_tests)
+
 .PHONY: plays
 plays: tools-check-haproxy ## Test playbooks and modules with Ansible on this machine
 	@$(stage) "Playbook tests" pytest -q -n 3 $(slowest) tests/plays
@@ -128,18 +135,23 @@ molecule: tools-molecule ## Run one Molecule scenario in containers: make molecu
 
 .PHONY: molecule-ci
 molecule-ci: tools-molecule
-	@MOLECULE_DRILLS=../../playbooks/drills/leader_kill.yml MOLECULE_LONG=../../playbooks/status.yml $(stage) "Molecule sparkd" scripts/molecule sparkd
+	@$(stage) "Molecule example" scripts/molecule example
 
 .PHONY: molecule-all
 molecule-all: tools-molecule ## Run all Molecule scenarios in sequence
-	@set -e; for scenario in sparkd default sparkd_filesystem filesystem single change secure users connect upgrade hardened history dnf; do $(stage) "Molecule $$scenario" scripts/molecule $$scenario; done
+	@set -e; for scenario in $(patsubst molecule/%/molecule.yml,%,$(wildcard molecule/*/molecule.yml)); do $(stage) "Molecule $$scenario" scripts/molecule $$scenario; done
 
 .PHONY: vm-test
 vm-test: ## Create the lab on a stock Debian in QEMU, or also deploy the cluster: make vm-test DEBIAN=13 FORM=full
 	@$(stage) "VM test" scripts/vm-test "$(DEBIAN)" "$(FORM)"
 
-integration_tests = pytest -v -n 4 --dist loadfile $(slowest) tests/integration
 integration_tools := tools-browser-faketime-haproxy-prometheus
+# Runs the integration tests that the argument selects. Tests with short leases mostly wait, so more of them run at once.
+define integration_tests
+@$(stage) "Spark 3.5" scripts/spark-homes --download 3.5
+@$(stage) "Integration tests with short leases" pytest -q -n 5 --dist loadfile $(slowest) -m "lease and $(1)" tests/integration
+@$(stage) "Other integration tests-" pytest -v -n 3 --dist loadfile $(slowest) -m "not lease and $(1)" tests/integration
+endef
 
 .PHONY: downloads
 downloads: tools-check-java
@@ -147,7 +159,7 @@ downloads: tools-check-java
 
 .PHONY: integration
 integration: downloads $(integration_tools) ## Run all integration tests with real ZooKeeper, Spark, sshd, Chromium and Prometheus
-	@$(stage) "Integration tests-" $(integration_tests) -m "not interop"
+	$(call integration_tests,not interop)
 
 # The other files are not collected, because they may import tools that `make test` does not install.
 core_tests = $(sort $(shell grep -rl mark.core tests/integration --include='test_*.py'))
@@ -157,7 +169,12 @@ integration-core: downloads
 
 .PHONY: integration-extra
 integration-extra: downloads $(integration_tools)
-	@$(stage) "Other integration tests-" $(integration_tests) -m "not core and not interop"
+	$(call integration_tests,not (core or interop or slow))
+
+.PHONY: slow
+slow: downloads $(integration_tools) ## Run the slow tests of Apache's daemons and of the drills, which CI leaves out
+	@$(stage) "Slow playbook tests" pytest -q -n 2 $(slowest) -m slow tests/plays
+	@$(stage) "Slow integration tests-" pytest -v $(slowest) -m "slow and not interop" tests/integration
 
 # These files contain the tests that run on several Spark versions, and the tests that `make integration` skips.
 interop_tests = $(sort $(wildcard tests/integration/sparkd/test_spark_*.py) $(shell grep -rl mark.interop tests/integration --include='test_*.py'))
@@ -184,6 +201,10 @@ fuzz: tools-check ## Fuzz the parsers of Spark's RPC protocol: make fuzz FUZZ=20
 	@$(stage) "Fuzzing-" python tests/fuzz/fuzz_rpc.py --inputs $(FUZZ) $(if $(SEED),--seed $(SEED))
 
 # --- release ---------------------------------------------------------------------------------------------------------
+
+.PHONY: release-check
+release-check: .venv/spark-ha-stamp ## Run or continue the tests that CI leaves out (many hours), or some: make release-check PARTS=upgrade
+	@scripts/release-check $(PARTS)
 
 .PHONY: release
 release: .venv/spark-ha-stamp ## Build the collection and the sparkd wheel from the last commit into dist/: make release REPOSITORY=URL

@@ -15,7 +15,7 @@ import yaml
 from hypothesis import HealthCheck, settings
 from yaml.constructor import SafeConstructor
 
-pytest_plugins = ["leftovers", "other_users"]
+pytest_plugins = ["leftovers", "other_users", "strict_skips"]
 
 ROOT = Path(__file__).resolve().parent.parent
 
@@ -33,8 +33,10 @@ yaml.SafeLoader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 # Each pass of the garbage collector looks at thousands of collected tests.
 gc.set_threshold(50_000)
 
-# How long an example takes says how busy the machine is, nothing of what is tested.
-settings.register_profile("spark-ha", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+# An example's duration depends on the machine's load. CI always runs the same examples, and other runs generate new examples.
+settings.register_profile(
+    "spark-ha", deadline=None, suppress_health_check=[HealthCheck.too_slow], derandomize=os.environ.get("CI") == "true"
+)
 settings.load_profile("spark-ha")
 
 

@@ -11,7 +11,6 @@ from functools import cached_property
 from pathlib import Path
 
 import pytest
-from integration.missing import missing
 
 NOBODY = 65534
 
@@ -34,7 +33,7 @@ class OtherUsers:
             with contextlib.suppress(OSError):
                 if self.succeeds(NOBODY, python, "-I", "-c", "import sys; assert sys.version_info >= (3, 11)"):
                     return python
-        missing("no Python 3.11 or newer that all users can run")
+        pytest.skip("no Python 3.11 or newer that all users can run")
 
     def copy(self, source):
         """Copy a directory of the checkout, and return the path of the copy."""

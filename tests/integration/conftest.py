@@ -16,7 +16,6 @@ import pytest
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 from ensemble import Ensemble, find_jars
-from missing import missing
 
 #: The number of lines to show from each log, and the maximum line length.
 LOG_LINES, LINE_LENGTH = 25, 300
@@ -49,10 +48,10 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo) -> Gener
 def zookeeper_jars(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The directory with ZooKeeper's jars. If there is none, the test is skipped, or fails in CI."""
     if not os.environ.get("JAVA_HOME") and not shutil.which("java"):
-        missing("no java: install a JRE or set JAVA_HOME")
+        pytest.skip("no java: install a JRE or set JAVA_HOME")
     jars = find_jars(tmp_path_factory.mktemp("jars"))
     if jars is None:
-        missing("no ZooKeeper jars: deploy once (the cache then has them) or set SPARK_HA_JARS to the jars/ of a Spark")
+        pytest.skip("no ZooKeeper jars: deploy once (the cache then has them) or set SPARK_HA_JARS to the jars/ of a Spark")
     return jars
 
 

@@ -14,7 +14,6 @@ from pathlib import Path
 import pytest
 from ensemble import Ensemble
 from masters import Masters, Watch, find_spark
-from missing import missing
 from polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import master_health
@@ -29,7 +28,7 @@ def cluster(zookeeper_jars: Path, tmp_path_factory: pytest.TempPathFactory) -> I
     """One ZooKeeper server with long sessions and two Masters."""
     jars = find_spark(tmp_path_factory.mktemp("spark"))
     if jars is None:
-        missing("no jars of Spark: deploy once (the cache then has them) or set SPARK_HA_JARS to the jars/ of a Spark")
+        pytest.skip("no jars of Spark: deploy once (the cache then has them) or set SPARK_HA_JARS to the jars/ of a Spark")
     settings = {"tickTime": "2000", "maxSessionTimeout": SESSION_MS}
     directory = tmp_path_factory.mktemp("cluster")
     with Ensemble(zookeeper_jars, directory, size=1, settings=settings) as ensemble, Masters(jars, directory, ensemble.connect) as masters:
@@ -63,6 +62,7 @@ def test_the_fence_does_nothing_while_the_process_is_alive(cluster: tuple[Ensemb
     assert latches(ensemble) == before
 
 
+@pytest.mark.slow
 def test_fencing_a_dead_standby_does_not_affect_the_leader(cluster: tuple[Ensemble, Masters]) -> None:
     ensemble, masters = cluster
     leader, standby = masters.roles()
@@ -129,6 +129,7 @@ def test_a_planned_stop_hands_over(cluster: tuple[Ensemble, Masters]) -> None:
     assert leader.call("fence")[0]["result"] == "already gone"
 
 
+@pytest.mark.slow
 def test_a_planned_stop_of_a_standby_needs_no_handover(cluster: tuple[Ensemble, Masters]) -> None:
     ensemble, masters = cluster
     leader, standby = masters.roles()

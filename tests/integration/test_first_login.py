@@ -16,7 +16,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from missing import missing
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.lab_podman import ulimit
 
@@ -49,11 +48,11 @@ def podman(*command: str) -> str:
 @pytest.fixture(scope="module")
 def sshd() -> Iterator[Sshd]:
     if os.geteuid() != 0 or not shutil.which("podman"):
-        missing("needs root and podman for a throw-away host")
+        pytest.skip("needs root and podman for a throw-away host")
     # Use Debian 12, because newer sshd versions block an address after the test's wrong passwords (PerSourcePenalties).
     images = podman("images", "--filter", "reference=localhost/spark-ha-host:debian-12-*", "--format", "{{.ID}}").split()
     if not images:
-        missing("no image of a lab host: `make lab` or `make molecule` builds one")
+        pytest.skip("no image of a lab host: `make lab` or `make molecule` builds one")
     limits = [
         f"--ulimit={ulimit(name, resource.getrlimit(kind)[1], wanted)}"
         for name, kind, wanted in (("nofile", resource.RLIMIT_NOFILE, 524288), ("nproc", resource.RLIMIT_NPROC, 32768))

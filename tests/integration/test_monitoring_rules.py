@@ -10,8 +10,8 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 
+import pytest
 import yaml
-from missing import missing
 
 ROOT = Path(__file__).resolve().parents[2]
 RULES = ROOT / "examples/monitoring/rules"
@@ -170,7 +170,7 @@ CASES: dict[str, tuple[Mapping[str, str], Mapping[str, str], list[str]]] = {
 def program(name: str) -> str:
     """Return the path of a Prometheus program."""
     here = f"{Path(sys.executable).parent}:{os.environ['PATH']}"  # scripts/bootstrap searches the same path.
-    return shutil.which(name, path=here) or missing(f"no {name}: scripts/bootstrap --dev fetches it")
+    return shutil.which(name, path=here) or pytest.skip(f"no {name}: scripts/bootstrap --dev fetches it")
 
 
 def test_each_case_fires_exactly_its_alerts(tmp_path: Path) -> None:

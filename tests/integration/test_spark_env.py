@@ -537,8 +537,8 @@ def test_sudoers_name_exactly_the_units_and_verbs(rendered: Path) -> None:
     rules = [word.strip() for word in text.split("SPARK_HA = ")[1].splitlines()[0].split(",")]
     units = ("spark-master.service", "spark-worker.service", "spark-shuffle.service", "spark-history.service")
     assert rules == [f"/usr/bin/systemctl {verb} {unit}" for unit in units for verb in ("start", "stop", "restart")]
-    if shutil.which("visudo"):
-        subprocess.run(["visudo", "-cf", str(rendered / "zookeeper.sudoers")], check=True, capture_output=True)
+    visudo = shutil.which("visudo") or pytest.skip("sudo is not installed")
+    subprocess.run([visudo, "-cf", str(rendered / "zookeeper.sudoers")], check=True, capture_output=True)
 
 
 @pytest.mark.parametrize(

@@ -14,6 +14,8 @@ from polling import until
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import plan
 from latchkeeper import fourletter
 
+pytestmark = pytest.mark.lease
+
 
 @contextmanager
 def session(hosts: str) -> Iterator[KazooClient]:
@@ -78,8 +80,8 @@ def test_losing_servers(ensemble: Ensemble) -> None:
     assert fourletter.ruok("127.0.0.1", first.client_port), "ruok must succeed without a quorum"
 
 
-def test_a_paused_server_is_silent(ensemble: Ensemble) -> None:
-    follower = ensemble.followers()[0]
+def test_a_paused_server_is_silent(shared_ensemble: Ensemble) -> None:
+    follower = shared_ensemble.followers()[0]
     follower.pause()
     try:
         with pytest.raises(fourletter.Silent):

@@ -9,6 +9,12 @@ import pytest
 os.environ["PYTHONPATH"] = str(Path(__file__).with_name("compiled"))
 
 
+@pytest.fixture(scope="session", autouse=True)
+def shared_modules(tmp_path_factory):
+    """Create the directory of plugins/shared_modules.py."""
+    os.environ["TEST_MODULE_CACHE"] = str(tmp_path_factory.mktemp("modules"))
+
+
 @pytest.fixture(autouse=True)
 def private_lock(monkeypatch, tmp_path_factory):
     """Keep the cluster lock of stand-in hosts out of this machine's /var/lib."""

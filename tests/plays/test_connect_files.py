@@ -51,9 +51,9 @@ def test_only_a_secure_server_has_a_token_and_a_tls_proxy(tmp_path: Path) -> Non
     (holder,) = [path for path in tmp_path.iterdir() if path.is_file() and token in path.read_text()]
     assert holder.name == "connect.env" and not holder.stat().st_mode & 0o007
     subprocess.run(["/usr/sbin/haproxy", "-c", "-f", tmp_path / "connect-tls.cfg"], check=True)
-    if shutil.which("systemd-analyze"):
-        verified = subprocess.run(["systemd-analyze", "verify", *tmp_path.glob("*.service")], capture_output=True, text=True, check=False)
-        assert verified.returncode == 0 and "spark-connect" not in verified.stderr, verified.stderr
+    analyze = shutil.which("systemd-analyze") or pytest.skip("systemd-analyze is not installed")
+    verified = subprocess.run([analyze, "verify", *tmp_path.glob("*.service")], capture_output=True, text=True, check=False)
+    assert verified.returncode == 0 and "spark-connect" not in verified.stderr, verified.stderr
 
     assert "redaction" not in (tmp_path / "connect.conf").read_text()
 

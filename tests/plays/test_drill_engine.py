@@ -298,6 +298,7 @@ def test_the_controller_needs_sudo_only_after_a_lab_fault(harness: Harness, monk
     assert "undefined" not in done.output
 
 
+@pytest.mark.slow
 def test_an_observer_host_failure_is_reported(harness: Harness) -> None:
     harness.answers([({"module": "host_files", "here": "c"}, {"failed": True, "msg": "no space left on device"})])
     done = harness.drill("leader_kill")
@@ -305,6 +306,7 @@ def test_an_observer_host_failure_is_reported(harness: Harness) -> None:
     assert not done.of("drill_fault", state="injected")
 
 
+@pytest.mark.slow
 def test_a_standby_that_dies_during_startup_aborts_the_drill_before_the_fault(harness: Harness) -> None:
     """Otherwise the drill would kill the last master."""
     gone = {"reached": False, "missing": "not STANDBY: b", "failed": True, "msg": "not STANDBY: b"}
@@ -315,6 +317,7 @@ def test_a_standby_that_dies_during_startup_aborts_the_drill_before_the_fault(ha
     assert not done.of("drill_fault", state="injected")
 
 
+@pytest.mark.slow
 def test_an_unhealthy_cluster_after_the_drill_is_reported(harness: Harness) -> None:
     harness.status(healthy(), healthy(healthy=False, verdict="a is lost"))
     done = harness.drill("leader_kill", drill_runs=1)

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from playing import ROOT, run
+from unreachable import failing_ssh
 
 HOSTS = """[spark_masters]
 a ansible_host=127.0.0.1 ansible_port=1
@@ -46,7 +47,7 @@ def test_data_is_deleted_only_if_destroy_data_is_true(tmp_path: Path, line: str,
 def test_the_message_lists_the_data_of_each_host(tmp_path: Path) -> None:
     inventory = tmp_path / "hosts.ini"
     inventory.write_text("[spark_masters]\na\n[spark_workers]\nb destroy_data=true spark_work_dir=/data/work\n[all:vars]\ncluster_name=7\n")
-    output = destroy(inventory)
+    output = destroy(inventory, "-e", f"ansible_ssh_executable={failing_ssh(tmp_path)}")
     assert "the services, software and configuration of the cluster 7 from a, b." in output
     assert "a: Data, logs and users are kept (/var/lib/spark/work," in output
     assert "b: ALL DATA IS DELETED: /data/work," in output

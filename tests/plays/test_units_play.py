@@ -15,7 +15,6 @@ from unittest.mock import Mock
 import pytest
 import yaml
 from certificates import Authority
-from integration.missing import missing
 from playing import ROOT, run
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_set
@@ -200,7 +199,7 @@ def test_spark_units_follow_the_paths(rendered: dict[str, dict[str, Any]], daemo
 
 def test_systemd_accepts_the_units(rendered: dict[str, dict[str, Any]], tmp_path: Path) -> None:
     if not shutil.which("systemd-analyze"):
-        missing("systemd-analyze is not installed")
+        pytest.skip("systemd-analyze is not installed")
     for daemons, units in rendered.items():
         for name in (*UNITS, "zookeeper"):
             (tmp_path / f"{daemons}-{name}.service").write_text(units[name])

@@ -24,6 +24,7 @@ from pathlib import Path
 import pytest
 from memory_zookeeper import MemoryZooKeeper
 from sim_runtime import Process, Runtime
+from sim_seeds import seeds_of
 
 from sparkd.coordination import backup
 from sparkd.coordination.api import CoordinationError, MasterAddress, Misconfigured
@@ -285,12 +286,7 @@ class Scenario(logging.Handler):
                     master.start()
 
 
-def seeds() -> list[int]:
-    given = os.environ.get("SPARKD_DATA_LOSS_SEEDS", "")
-    return [int(seed) for seed in given.split(",") if seed] if "," in given else list(range(int(given or DEFAULT_SEEDS)))
-
-
-@pytest.mark.parametrize("seed", seeds())
+@pytest.mark.parametrize("seed", seeds_of("SPARKD_DATA_LOSS_SEEDS", DEFAULT_SEEDS))
 def test_random_faults_neither_drop_nor_repeat_a_driver(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     scenario = Scenario(seed, tmp_path, monkeypatch)
     with scenario.running():

@@ -5,13 +5,13 @@ SPARKD_QUEUE_SEEDS=2000 sets the number of scenarios.
 
 from __future__ import annotations
 
-import os
 import random
 from collections import Counter
 from collections.abc import Iterator
 
 import pytest
 from core_harness import CoreHarness, a_driver, an_app
+from sim_seeds import seeds_of
 
 from sparkd.core import events
 from sparkd.core.effects import EndProcess, LaunchDriver, LaunchExecutor, NotifyApplication, Outcome
@@ -22,7 +22,7 @@ from sparkd.core.scheduling.queues import Size
 from sparkd.core.values import Policy, ProcessRef, Queue
 from sparkd.core.waiting import QueueStatus
 
-SEEDS = int(os.environ.get("SPARKD_QUEUE_SEEDS", "120"))
+SEEDS = seeds_of("SPARKD_QUEUE_SEEDS", 120)
 PARTS = 4
 STEPS = 30
 
@@ -221,7 +221,7 @@ class Scenario(CoreHarness):
 @pytest.mark.parametrize("part", range(PARTS))
 def test_maximums_hold_and_guarantees_are_reached(part: int) -> None:
     happened: Counter[str] = Counter()
-    for seed in range(part, SEEDS, PARTS):
+    for seed in SEEDS[part::PARTS]:
         scenario = Scenario(seed)
         try:
             for _ in range(STEPS):
@@ -237,7 +237,7 @@ def test_maximums_hold_and_guarantees_are_reached(part: int) -> None:
 
 @pytest.mark.parametrize("queues", [False, True], ids=["without queues", "with queues"])
 def test_a_burst_of_cluster_mode_jobs_finishes(queues: bool) -> None:
-    for seed in range(SEEDS // 10):
+    for seed in SEEDS[: max(1, len(SEEDS) // 10)]:
         harness = Scenario(seed, queues)
         chance = harness.chance
         sizes = {}

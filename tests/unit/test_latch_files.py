@@ -31,7 +31,7 @@ def test_a_zombie_with_threads_is_alive() -> None:
     assert not proc.Stat("T", 7, 1).dead
 
 
-@pytest.mark.skipif(sys.byteorder != "little", reason="the samples are of a little-endian machine")
+@pytest.mark.skipif(sys.byteorder != "little", reason="not applicable: the samples are of a little-endian machine")
 def test_tcp() -> None:
     head = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n"
     four = "   0: 0100007F:9C40 5258A8C0:0885 01 00000000:00000000 00:00000000 00000000  1000        0 111 1 x\n"

@@ -12,7 +12,6 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from integration.missing import missing
 from project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import ssh_files, user_files
@@ -57,7 +56,7 @@ assert first["changed"] and not second["changed"] and first["public_key"] == sec
 @pytest.fixture
 def ssh_keygen() -> None:
     if not shutil.which("ssh-keygen"):
-        missing("no ssh-keygen: install openssh-client")
+        pytest.skip("no ssh-keygen: install openssh-client")
 
 
 @pytest.mark.usefixtures("ssh_keygen")

@@ -7,7 +7,6 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from integration.missing import missing
 
 from ansible_collections.spark_ha.standalone.plugins.filter.units import jvm_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import quoting
@@ -60,6 +59,6 @@ def test_secret_jvm_options_stay_off_the_command_line() -> None:
 
 @pytest.mark.parametrize("name", ["spark", "SPARK", "svc.spark@example.com", "%wheel", "%domain admins"])
 def test_sudo_accepts_account_names(tmp_path: Path, name: str) -> None:
-    visudo = shutil.which("visudo") or shutil.which("/usr/sbin/visudo") or missing("sudo is not installed")
+    visudo = shutil.which("visudo") or shutil.which("/usr/sbin/visudo") or pytest.skip("sudo is not installed")
     (tmp_path / "rule").write_text(f"{quoting.sudoers_account(name)} ALL=(root) NOPASSWD: /bin/true\n")
     assert subprocess.run([visudo, "-csf", str(tmp_path / "rule")], capture_output=True, check=False).returncode == 0

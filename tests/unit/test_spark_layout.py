@@ -100,7 +100,7 @@ def test_members_that_escape_the_directory_are_rejected(name: str) -> None:
 def test_a_full_disk_is_not_reported_as_a_damaged_archive(tmp_path: Path) -> None:
     full = Path("/dev/full")
     if not full.is_char_device():
-        pytest.skip("no /dev/full")
+        pytest.skip("not applicable: no /dev/full")
     with pytest.raises(ArtifactError, match="/dev lacks space"):
         spark_layout.repack(pack(tmp_path / "in.tgz", PYPI), full, "4.3.0", "x")
 

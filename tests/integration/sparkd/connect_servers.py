@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import jinja2
-from missing import missing
+import pytest
 from pyspark_apps import environment
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
@@ -81,7 +81,7 @@ class Processes(contextlib.ExitStack):
 
     def haproxy(self, name: str, configuration: str) -> None:
         """Start HAProxy on loopback."""
-        program = shutil.which("haproxy") or shutil.which("/usr/sbin/haproxy") or missing("no HAProxy: install the package haproxy")
+        program = shutil.which("haproxy") or shutil.which("/usr/sbin/haproxy") or pytest.skip("no HAProxy: install the package haproxy")
         path = self.directory / f"{name}.cfg"
         path.write_text(configuration.replace("bind :", "bind 127.0.0.1:"))
         self._start(name, [program, "-db", "-f", path])

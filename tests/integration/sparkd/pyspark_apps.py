@@ -11,12 +11,12 @@ import signal
 import subprocess
 import sys
 import tarfile
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 import interop_auth
-from missing import missing
+import pytest
 from polling import until
 
 #: Files that a SparkContext without SQL never loads.
@@ -169,7 +169,7 @@ def spark_archive() -> Path:
     cache = Path(os.environ.get("SPARK_HA_CACHE") or Path.home() / ".cache" / "spark-ha")
     archives = sorted(cache.glob("spark-[0-9]*.tar"))
     if not archives:
-        missing("no Spark: deploy once (the cache then has it) or set SPARK_HOME")
+        pytest.skip("no Spark: deploy once (the cache then has it) or set SPARK_HOME")
     return archives[-1]
 
 
@@ -179,7 +179,7 @@ _unpacked: dict[Path, Path] = {}  # Archive -> directory, so that each archive i
 def spark_home(directory: Path) -> Path:
     """Return SPARK_HOME, or unpack from the download cache the files that spark-submit and PySpark without SQL need."""
     if not os.environ.get("JAVA_HOME") and not shutil.which("java"):
-        missing("no java: install a JRE or set JAVA_HOME")
+        pytest.skip("no java: install a JRE or set JAVA_HOME")
     given = os.environ.get("SPARK_HOME")
     if given and (Path(given) / "bin" / "spark-submit").exists():
         return Path(given)
@@ -192,22 +192,6 @@ def spark_home(directory: Path) -> Path:
             tar.extractall(directory, members=wanted)
         _unpacked[archive] = directory
     return _unpacked[archive]
-
-
-@contextlib.contextmanager
-def all_jars(directory: Path) -> Iterator[Path]:
-    """Yield SPARK_HOME, or temporarily unpack all jars and sbin/ from the download cache into `directory`."""
-    given = os.environ.get("SPARK_HOME")
-    if given and any((Path(given) / "jars").glob("spark-core_*.jar")):
-        yield Path(given)
-        return
-    with tarfile.open(spark_archive()) as tar:
-        tar.extraction_filter = getattr(tarfile, "data_filter", None)
-        tar.extractall(directory, members=[item for item in tar if item.name.startswith(("jars/", "sbin/"))])
-    try:
-        yield directory
-    finally:
-        shutil.rmtree(directory)
 
 
 #: Options for short-lived JVMs, in which the optimizing compiler would use half of the CPU time.

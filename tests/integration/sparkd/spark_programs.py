@@ -17,7 +17,6 @@ from pathlib import Path
 import pytest
 from cluster_helpers import leading
 from interop_auth import LocalCluster
-from missing import missing
 from polling import until
 from pyspark_apps import environment, spark_home
 
@@ -36,17 +35,17 @@ MARGIN_S = 300.0
 def home_of(line: str) -> Path:
     """Return a complete distribution of a minor version, from its environment variable or from scripts/spark-homes."""
     if not os.environ.get("JAVA_HOME") and not shutil.which("java"):
-        missing("no java: install a JRE or set JAVA_HOME")
+        pytest.skip("no java: install a JRE or set JAVA_HOME")
     given = os.environ.get(VARIABLES[line])
     if given:
         home = Path(given)
         if not list((home / "jars").glob(f"spark-core_*-{line}.*.jar")):
-            missing(f"{VARIABLES[line]}={given} is not Spark {line}")
+            pytest.skip(f"{VARIABLES[line]}={given} is not Spark {line}")
         return home
     cache = Path(os.environ.get("SPARK_HA_CACHE") or Path.home() / ".cache" / "spark-ha")
     found = sorted((cache / "homes").glob(f"spark-{line}.*"))
     if not found:
-        missing(f"no Spark {line}: run scripts/spark-homes, or set {VARIABLES[line]}")
+        pytest.skip(f"no Spark {line}: run scripts/spark-homes, or set {VARIABLES[line]}")
     return found[-1]
 
 
@@ -159,7 +158,7 @@ class Session:
 def application_jar(home: Path, directory: Path) -> Path:
     """Compile RunsInCluster against a Spark."""
     if not shutil.which("javac"):
-        missing("no javac: install a JDK")
+        pytest.skip("no javac: install a JDK")
     classes = directory / "classes"
     classes.mkdir()
     source = Path(__file__).with_name("RunsInCluster.java")

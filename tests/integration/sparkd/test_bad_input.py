@@ -34,6 +34,8 @@ from sparkd.client.rest import Client, Refused
 from sparkd.coordination import records
 from sparkd.up import LocalCluster, free_ports
 
+pytestmark = pytest.mark.lease
+
 SPARKD = [sys.executable, "-m", "sparkd.cli"]
 SECRET = "a-secret-that-nobody-may-see"
 

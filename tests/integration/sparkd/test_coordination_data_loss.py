@@ -18,6 +18,8 @@ from sparkd.coordination.zookeeper.engine import LOST_S, ZookeeperEngine
 from sparkd.settings import RecoverySettings
 from sparkd.util.clock import wall_ms
 
+pytestmark = pytest.mark.lease
+
 
 @pytest.fixture
 def servers(zookeeper_jars: Path, tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Ensemble]:

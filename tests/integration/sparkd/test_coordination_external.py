@@ -12,6 +12,8 @@ from zookeeper_harness import ZookeeperHarness
 
 from sparkd.coordination.zookeeper import layout
 
+pytestmark = pytest.mark.lease
+
 SETTINGS = {
     "DigestAuthenticationProvider.digestAlg": "SHA3-256",
     "tickTime": "8000",

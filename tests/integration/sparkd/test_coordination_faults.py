@@ -14,6 +14,8 @@ from zookeeper_harness import ZookeeperHarness
 
 from sparkd.coordination.api import Interrupted, NotLeader, StoreUnavailable
 
+pytestmark = pytest.mark.lease
+
 
 @pytest.mark.parametrize("what", ["", "election", "commit", "records"])
 async def test_deleted_zookeeper_nodes_are_recreated(shared_ensemble: Ensemble, what: str) -> None:

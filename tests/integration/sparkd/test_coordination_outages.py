@@ -23,6 +23,8 @@ from sparkd.coordination.zookeeper.engine import ZookeeperEngine
 from sparkd.core.effects import Write
 from sparkd.settings import RecoverySettings
 
+pytestmark = pytest.mark.lease
+
 ROUNDS = int(os.environ.get("SPARKD_ROUNDS", "2"))
 #: The session must outlast ZooKeeper's own leader election, which is slow on a busy machine.
 SESSION_S = 10.0
@@ -184,23 +186,9 @@ async def test_the_quorum_is_lost_and_comes_back(servers: Ensemble) -> None:
     print(f"\nquorum back until a leader: {took[0]:.2f} s")
 
 
-async def test_store_throughput(servers: Ensemble) -> None:
-    """The rates are only printed. `make bench` checks thresholds."""
-    rates = {}
-    async with running_pair(servers, "/rate") as pair:
-        stored = 0
-        for size in (1, 64, 200):
-            rounds = max(10, 4000 // size // (4 if size == 1 else 1))
-            began = time.monotonic()
-            for number in range(rounds):
-                writes = [Write("driver", f"{size}-{number}-{index}", {"text": "x" * 900}) for index in range(size)]
-                await pair.a.engine.commit(writes, f"{size}-{number}")
-            rates[size] = rounds * size / (time.monotonic() - began)
-            stored += rounds * size
-        began = time.monotonic()
-        loaded = await pair.a.engine.load()
-        rates[0] = len(loaded.records) / (time.monotonic() - began)
-        assert len(loaded.records) == stored
+async def test_large_batches_are_stored_completely(servers: Ensemble) -> None:
+    async with running_pair(servers, "/batches") as pair:
+        for number in range(10):
+            await pair.a.engine.commit([Write("driver", f"{number}-{index}", {"text": "x" * 900}) for index in range(200)], str(number))
+        assert len((await pair.a.engine.load()).records) == 2000
         assert pair.a.names() == ["elected"]
-    written = {size: round(rate) for size, rate in rates.items() if size}
-    print(f"\nrecords of 1 KB per second, by batch size: {written}; loaded per second: {rates[0]:.0f}")

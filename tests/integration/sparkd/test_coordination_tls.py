@@ -27,6 +27,8 @@ from sparkd.http.monitoring.ensemble import Ensemble
 from sparkd.settings import RecoverySettings, TlsFiles
 from sparkd.up import LocalCluster
 
+pytestmark = pytest.mark.lease
+
 
 @pytest.fixture(scope="module")
 def ca(tmp_path_factory: pytest.TempPathFactory) -> Authority:

@@ -25,6 +25,8 @@ from sparkd.core.effects import Write
 from sparkd.localcluster.spec import free_ports
 from sparkd.settings import RecoverySettings
 
+pytestmark = pytest.mark.lease
+
 CHILD = Path(__file__).resolve().parent / "coordination_child.py"
 
 

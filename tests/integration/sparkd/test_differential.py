@@ -28,6 +28,8 @@ from pyspark_apps import spark_home
 from sparkd.core.values import Policy
 from sparkd.rpc.spark import messages as m
 
+pytestmark = pytest.mark.slow
+
 SLICE = 24
 EVENTS = 9
 #: The intended differences, by path in /json/. docs/compatibility.md lists these and other differences.

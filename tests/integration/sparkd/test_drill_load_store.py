@@ -6,7 +6,10 @@ import json
 import subprocess
 from pathlib import Path
 
+import pytest
 from pyspark_apps import environment, spark_home
+
+pytestmark = pytest.mark.slow
 
 FILES = Path(__file__).resolve().parents[3] / "roles/drill/files"
 PROGRAM = """\

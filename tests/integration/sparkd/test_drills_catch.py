@@ -17,6 +17,8 @@ from cluster_helpers import leading, standing_by
 from drill_harness import SESSION_S, Plantable, Recorder, evaluated, failed, planned
 from pyspark_apps import spark_home
 
+pytestmark = pytest.mark.slow
+
 #: Maximum seconds without a leader when the fence works. Without a fence, a standby must wait for the lease to expire. The lease is
 #: 0.75 of the session timeout, and up to 0.1 of the timeout may already have elapsed.
 FENCED_S = 0.62 * SESSION_S

@@ -12,8 +12,9 @@ import pytest
 from drill_harness import ObserverHost, evaluated, failed
 from ensemble import Ensemble
 from masters import Masters, find_spark
-from missing import missing
 from polling import until
+
+pytestmark = pytest.mark.slow
 
 #: The session timeout in ms. It counts from the master's last heartbeat, which can be up to a third of the timeout old.
 SESSION_MS = "20000"
@@ -27,7 +28,7 @@ def masters(zookeeper_jars: Path, tmp_path_factory: pytest.TempPathFactory) -> I
     """One ZooKeeper server and two masters."""
     jars = find_spark(tmp_path_factory.mktemp("spark"))
     if jars is None:
-        missing("no jars of Spark: deploy once (the cache then has them) or set SPARK_HA_JARS to the jars/ of a Spark")
+        pytest.skip("no jars of Spark: deploy once (the cache then has them) or set SPARK_HA_JARS to the jars/ of a Spark")
     directory = tmp_path_factory.mktemp("cluster")
     settings = {"tickTime": "500", "maxSessionTimeout": SESSION_MS}
     with Ensemble(zookeeper_jars, directory, size=1, settings=settings) as ensemble, Masters(jars, directory, ensemble.connect) as found:

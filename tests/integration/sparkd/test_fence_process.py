@@ -15,6 +15,8 @@ from polling import until
 from sparkd.coordination.zookeeper import latch_record as latchrecord
 from sparkd.up import LocalCluster
 
+pytestmark = pytest.mark.lease
+
 #: The session timeout is long, so that an earlier failover proves that the fence process worked.
 SESSION_S = 20.0
 

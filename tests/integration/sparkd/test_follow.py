@@ -16,6 +16,8 @@ from polling import until
 
 from sparkd.up import LocalCluster
 
+pytestmark = pytest.mark.lease
+
 ROTATION = {"spark.sparkd.log.maxBytes": "64k", "spark.sparkd.log.keep": "2"}
 #: Each step writes 100 kB to both streams, and then waits for a file. The logs keep at least 128 KiB.
 STEPS = """\

@@ -14,7 +14,6 @@ from pathlib import Path
 import pytest
 from hadoop_servers import Ftp, WebHdfs, serving
 from interop_auth import LocalCluster
-from missing import missing
 from pyspark_apps import environment, spark_home
 from spark_programs import home_of
 
@@ -34,7 +33,7 @@ def home(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The directory that the servers serve. It contains an application jar and other test files."""
     if not shutil.which("javac"):
-        missing("no javac: install a JDK")
+        pytest.skip("no javac: install a JDK")
     made, root = tmp_path_factory.mktemp("classes"), tmp_path_factory.mktemp("served")
     (made / "Hello.java").write_text(HELLO)
     subprocess.run(["javac", "-d", str(made), str(made / "Hello.java")], check=True)

@@ -11,7 +11,6 @@ from random import Random
 
 import pytest
 from java_described import described
-from missing import missing
 
 from sparkd.rpc.java.graph import Block, ClassData, ClassDesc, Field, JavaArray, JavaClass, JavaEnum, JavaObject, Node
 from sparkd.rpc.java.reader import read
@@ -42,7 +41,7 @@ def java(mode: str, folder: Path) -> None:
     home = os.environ.get("JAVA_HOME")
     program = str(Path(home) / "bin" / "java") if home else shutil.which("java")
     if program is None or not (Path(program).resolve().parent / "javac").exists():
-        missing("no JDK: the peer is compiled when it is run")
+        pytest.skip("no JDK: the peer is compiled when it is run")
     command = [program, "-Xmx256m", "-XX:TieredStopAtLevel=1", str(SOURCE), mode, str(folder)]
     done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
     assert done.returncode == 0, done.stderr

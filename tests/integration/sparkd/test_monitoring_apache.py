@@ -16,6 +16,8 @@ from spark_programs import python_home
 
 from sparkd.up import LocalCluster
 
+pytestmark = pytest.mark.slow
+
 WAIT_S = 120.0  # on a busy machine
 
 

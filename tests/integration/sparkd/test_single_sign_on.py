@@ -15,7 +15,6 @@ from pathlib import Path
 
 import pytest
 from cluster_helpers import leading
-from missing import missing
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 from polling import until
 from secure_web import SecureWeb, basic
@@ -67,7 +66,7 @@ listen leader
 
 def program(name: str, advice: str) -> str:
     if (found := shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin")) is None:
-        missing(f"no {name} in PATH: {advice}")
+        pytest.skip(f"no {name} in PATH: {advice}")
     return found
 
 

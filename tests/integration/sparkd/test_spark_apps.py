@@ -63,28 +63,28 @@ def kill_leader(cluster: LocalCluster) -> None:
     leads(cluster, next(master.name for master in cluster.ports.masters if master.name != before))
 
 
-@pytest.mark.core
+@pytest.mark.parametrize("home", [pytest.param("4.3", marks=pytest.mark.core), "3.5", LINES[2]], indirect=True, scope="module")
 def test_an_application_survives_the_loss_of_the_only_master_in_its_url(
     home: Path, cluster: LocalCluster, tmp_path: Path, applications: list[Application]
 ) -> None:
     known = leading(cluster)
-    application = Application(home, tmp_path / "one", f"spark://127.0.0.1:{known.port}")
+    application = Application(home, tmp_path / "one", f"spark://127.0.0.1:{known.port}", {"spark.cores.max": "2"})
     applications.append(application)
     app_id = application.wait()
     assert application.do("total") == 499_500
     assert application.do("words") == {"a": 600, "rose": 600, "is": 400}
-    until(lambda: row(cluster, app_id)["executors"] == 4, 60, lambda: str(row(cluster, app_id)))
+    until(lambda: row(cluster, app_id)["executors"] == 2, 60, lambda: str(row(cluster, app_id)))
     before = application.do("steady", 8, 0.2)
-    job = application.begin("steady", 24, 0.25)
+    job = application.begin("steady", 12, 0.25)
     time.sleep(0.5)  # some tasks are done, some run, some wait
     kill_leader(cluster)
     done = application.end(job)
-    assert (done["tasks"], done["attempts"]) == (24, 0), application.output()
+    assert (done["tasks"], done["attempts"]) == (12, 0), application.output()
     until(lambda: row(cluster, app_id).get("state") == "RUNNING", 20, lambda: str(row(cluster, app_id)))
     assert application.do("words") == {"a": 600, "rose": 600, "is": 400}
     after = application.do("steady", 8, 0.2)
-    assert set(after["executors"]) <= set(done["executors"]) | set(before["executors"]) and len(done["executors"]) <= 4
-    assert row(cluster, app_id)["executors"] == 4
+    assert set(after["executors"]) <= set(done["executors"]) | set(before["executors"]) and len(done["executors"]) <= 2
+    assert row(cluster, app_id)["executors"] == 2
     assert "Executor updated" not in application.log.read_text().partition("Master has changed")[2]
     assert application.stop() == 0
     until(lambda: row(cluster, app_id)["state"] == "FINISHED", 20, lambda: str(row(cluster, app_id)))

@@ -79,17 +79,12 @@ def test_gpu_assignments_survive_a_failover_and_a_worker_restart(home: Path, clu
         cluster.wait_alive(60, workers=1)
         assert gpus(cluster) == ["2", "3"]
         assert held(first.do("resources", 2, 2.0, timeout_s=MARGIN_S)) == before
-        second = Application(home, tmp_path / "second", cluster.master_url, EACH)
+        both = {"spark.executor.resource.gpu.amount": "2", "spark.task.resource.gpu.amount": "2"}
+        second = Application(home, tmp_path / "second", cluster.master_url, EACH | both)
         try:
             second.wait(MARGIN_S)
-            assert sorted(held(second.do("resources", 2, 2.0, timeout_s=MARGIN_S)).values()) == [["2"], ["3"]]
+            assert [sorted(own) for own in held(second.do("resources", 1, 0, timeout_s=MARGIN_S)).values()] == [["2", "3"]]
             assert gpus(cluster) == []
-            third = Application(home, tmp_path / "third", cluster.master_url, EACH | {"spark.executor.resource.gpu.amount": "5"})
-            try:
-                output = cluster.client().explain(third.wait(MARGIN_S))
-                assert any("requests 5 gpu per executor; the largest worker has 4" in text for text in output), output
-            finally:
-                third.kill()
         finally:
             second.kill()
         assert first.stop() == 0

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import struct
 import zipfile
@@ -10,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from pyspark_apps import all_jars
+from spark_programs import home_of
 from test_spark_reads_ours import java
 
 from sparkd.rpc.suid import classfile
@@ -76,16 +75,11 @@ def in_the_table() -> list[str]:
     return re.findall(r"`([^`]+)`", "\n".join(line.split("|")[1] for line in table.splitlines() if line.startswith("|")))
 
 
-@pytest.mark.parametrize("line", ["newest", "3.5"])
-def test_the_table_has_every_key_that_apaches_daemons_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, line: str) -> None:
-    if line == "3.5":
-        if not os.environ.get("SPARK_HOME_3_5"):
-            pytest.skip("no Spark 3.5: make interop has one")
-        monkeypatch.setenv("SPARK_HOME", os.environ["SPARK_HOME_3_5"])
-    table = in_the_table()
-    with all_jars(tmp_path / "spark") as home:
-        names = keys_of(home / "jars")
-        names |= set(re.findall(r"SPARK_[A-Z_]+", (home / "sbin/spark-daemon.sh").read_text())) - OF_THE_SCRIPT
+@pytest.mark.parametrize("line", ["4.3", pytest.param("3.5", marks=pytest.mark.interop)])
+def test_the_table_has_every_key_that_apaches_daemons_read(line: str) -> None:
+    table, home = in_the_table(), home_of(line)
+    names = keys_of(home / "jars")
+    names |= set(re.findall(r"SPARK_[A-Z_]+", (home / "sbin/spark-daemon.sh").read_text())) - OF_THE_SCRIPT
     assert {"spark.deploy.recoveryMode", "spark.worker.cleanup.enabled", "spark.shuffle.service.port", "SPARK_WORKER_INSTANCES"} <= names
     patterns = tuple(name.removesuffix("*") for name in table if name.endswith("*"))
     # "spark.ssl" and "spark.metrics.conf." are key prefixes.

@@ -29,6 +29,8 @@ from sparkd.rpc.spark.messages import (
     WorkerRemoved,
 )
 
+pytestmark = pytest.mark.slow
+
 WAIT_S = 30.0
 
 

@@ -6,17 +6,15 @@ SPARK_HOME (or the download cache) provides the newest version, and SPARK_HOME_3
 from __future__ import annotations
 
 import dataclasses
-import os
 import re
 import shutil
 import subprocess
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
-from missing import missing
-from pyspark_apps import all_jars
 from spark_messages import ALL, APPLICATION, MASTER, NEW, RESOURCES
+from spark_programs import home_of
 
 from sparkd.rpc.java import reader
 from sparkd.rpc.spark import codec, messages, scala
@@ -60,19 +58,15 @@ ASK = "defaultAskTimeout=RpcTimeout[duration=FiniteDuration 120 seconds, timeout
 
 
 @pytest.fixture(scope="module")
-def newest(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+def newest() -> Path:
     """The jars of the newest Spark version."""
-    with all_jars(tmp_path_factory.mktemp("spark")) as home:
-        yield home / "jars"
+    return home_of("4.3") / "jars"
 
 
 @pytest.fixture(scope="module")
 def oldest() -> Path:
     """Jars of a Spark 3.5."""
-    given = os.environ.get("SPARK_HOME_3_5")
-    if not given or not any((Path(given) / "jars").glob("spark-core_2.12-3.5.*.jar")):
-        missing("no Spark 3.5: set SPARK_HOME_3_5 to its home")
-    return Path(given) / "jars"
+    return home_of("3.5") / "jars"
 
 
 def line_of(jars: Path) -> SparkVersion:
@@ -86,11 +80,11 @@ def line_of(jars: Path) -> SparkVersion:
 def java(jars: Path, program: str, *arguments: str) -> list[str]:
     """Run a Java program of one file with jars; return its lines."""
     if not shutil.which("java"):
-        missing("no java: install a JDK")
+        pytest.skip("no java: install a JDK")
     command = ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{jars}/*", str(HERE / program), *arguments]
     done = subprocess.run(command, capture_output=True, text=True, timeout=READ_TIMEOUT_S, check=False)
     if "module jdk.compiler" in done.stderr:
-        missing("java cannot compile: install a JDK, not only a JRE")
+        pytest.skip("java cannot compile: install a JDK, not only a JRE")
     assert done.returncode == 0, done.stderr[-2000:]
     return done.stdout.splitlines()
 

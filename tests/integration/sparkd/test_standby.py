@@ -10,6 +10,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit 
 from ansible_collections.spark_ha.standalone.plugins.modules.cluster_probe import ask_master
 from sparkd.up import LocalCluster, UpError, free_ports
 
+pytestmark = pytest.mark.lease
+
 
 @pytest.mark.core
 def test_the_leader_may_stop_only_while_its_standby_is_in_the_election(zookeeper_jars, tmp_path):

@@ -7,7 +7,11 @@ import json
 import os
 from pathlib import Path
 
+import pytest
+
 from sparkd.up import LocalCluster
+
+pytestmark = pytest.mark.lease
 
 LARGE = {
     "action": "CreateSubmissionRequest",

@@ -18,7 +18,6 @@ from pathlib import Path
 
 import pyspark_apps
 import pytest
-from missing import missing
 
 from sparkd import up
 from sparkd.client.proxy import Proxy, serve
@@ -187,7 +186,7 @@ def proxy(cluster: LocalCluster) -> Iterator[str]:
 
 def build_jar(home: Path, directory: Path) -> None:
     if not shutil.which("javac"):
-        missing("no javac: install a JDK")
+        pytest.skip("no javac: install a JDK")
     (directory / "Report.java").write_text(JAVA)
     subprocess.run(["javac", "-nowarn", "-proc:none", "-cp", f"{home}/jars/*", "Report.java"], cwd=directory, check=True)
     with zipfile.ZipFile(directory / "report.jar", "w") as jar:

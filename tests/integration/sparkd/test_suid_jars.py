@@ -11,12 +11,10 @@ import shutil
 import subprocess
 import sys
 import zipfile
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from missing import missing
-from pyspark_apps import all_jars
+from spark_programs import home_of
 
 from sparkd.rpc.suid import homes, tables
 from sparkd.rpc.suid.__main__ import lookup
@@ -32,13 +30,12 @@ SLICE = 12  # Sample every 12th class. The jars of Spark 4.3 have 12,000.
 @pytest.fixture(scope="module", autouse=True)
 def jdk() -> None:
     if not shutil.which("javac"):
-        missing("no javac: install a JDK")
+        pytest.skip("no javac: install a JDK")
 
 
 @pytest.fixture(scope="module")
-def home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    with all_jars(tmp_path_factory.mktemp("spark")) as found:
-        yield found
+def home() -> Path:
+    return home_of("4.3")
 
 
 def differences(names: list[str], find: Find, class_path: list[Path]) -> tuple[int, dict[str, object]]:
@@ -101,7 +98,7 @@ def test_the_platform_table_matches_java() -> None:
 def test_the_generator_writes_the_shipped_table(home: Path) -> None:
     release = homes.releases(home)[0]
     if release.line not in tables.SHIPPED or tables.shipped(release.line).release != release.release:
-        missing(f"no table was made from Spark {release.release}")
+        pytest.skip(f"no table was made from Spark {release.release}")
     made = subprocess.run(
         [sys.executable, "-m", "sparkd.rpc.suid", str(home)],
         env={**os.environ, "PYTHONPATH": str(ROOT / "daemons")}, capture_output=True, text=True, check=True,

@@ -15,6 +15,8 @@ from polling import is_running, until
 
 from sparkd.up import LocalCluster
 
+pytestmark = pytest.mark.lease
+
 OLD_S = 10 * 24 * 3600
 WORKER = "worker-1"
 BEATS = 20

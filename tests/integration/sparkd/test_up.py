@@ -16,6 +16,8 @@ from polling import is_running, until
 
 from sparkd.up import LocalCluster
 
+pytestmark = pytest.mark.lease
+
 LONG = "while :; do sleep 0.1; done"
 
 

@@ -14,12 +14,13 @@ from pathlib import Path
 
 import pytest
 from cluster_helpers import LeaderMonitor, StatusSample, Traces, leading, refuses
-from missing import missing
 from polling import is_running, until
 
 from sparkd.client.rest import Client, ClientError, Refused, Token, request
 from sparkd.localcluster import process as up_child
 from sparkd.up import LocalCluster, free_ports
+
+pytestmark = pytest.mark.lease
 
 SPARKD = [sys.executable, "-m", "sparkd.cli"]
 QUICK = ["--recovery", "filesystem", "--workers", "1"]
@@ -212,7 +213,7 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
     place.mkdir()
     done = subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "sparkd-test", str(place)], capture_output=True, text=True, check=False)
     if done.returncode != 0:
-        missing(f"no small disk can be mounted: {done.stderr.strip()}")
+        pytest.skip(f"no small disk can be mounted: {done.stderr.strip()}")
     try:
         yield place
     finally:

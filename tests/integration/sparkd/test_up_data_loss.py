@@ -40,6 +40,7 @@ def wait_until_all_masters_know_it(cluster):
     until(lambda: all((cluster.directory / master.name / "store.json").exists() for master in cluster.ports.masters), 60)
 
 
+@pytest.mark.lease
 def test_drivers_survive_the_loss_of_all_zookeeper_data(cluster: LocalCluster, tmp_path: Path) -> None:
     traces = Traces(tmp_path / "traces")
     stop, late = tmp_path / "stop", tmp_path / "late"
@@ -93,6 +94,7 @@ def let_a_blank_master_come_first(cluster):
     return former
 
 
+@pytest.mark.lease
 def test_an_unused_new_cluster_yields_to_the_master_with_the_old_state(cluster, tmp_path):
     traces, stop = Traces(tmp_path / "traces"), tmp_path / "stop"
     long = cluster.submit(*traces.command("long", f"until [ -e {stop} ]; do sleep 0.1; done; exit 3"))
@@ -111,6 +113,7 @@ def test_an_unused_new_cluster_yields_to_the_master_with_the_old_state(cluster, 
     assert traces.starts() == ["long"]
 
 
+@pytest.mark.lease
 def test_a_new_cluster_with_drivers_is_kept_and_the_old_state_is_saved_to_a_file(cluster, tmp_path):
     traces = Traces(tmp_path / "traces")
     old = cluster.submit(*traces.command("old"))
@@ -129,6 +132,7 @@ def test_a_new_cluster_with_drivers_is_kept_and_the_old_state_is_saved_to_a_file
     assert {row["id"]: row["state"] for row in cluster.client().drivers()} == {old: "FINISHED"}
 
 
+@pytest.mark.lease
 def test_a_backup_restores_the_cluster_when_no_master_has_the_state(cluster: LocalCluster, tmp_path: Path) -> None:
     """Only the worker keeps its state. Running drivers continue, and drivers that may have run since the backup are not rerun."""
     traces, file = Traces(tmp_path / "traces"), tmp_path / "backup.json"

@@ -7,6 +7,8 @@ import pytest
 from sparkd import cli
 from sparkd.localcluster.spec import free_ports
 
+pytestmark = pytest.mark.lease
+
 
 @pytest.fixture
 def where(tmp_path, zookeeper):

@@ -16,7 +16,6 @@ import http_fakes
 import pytest
 from aiohttp import web
 from cluster_helpers import leading
-from missing import missing
 from playwright.sync_api import BrowserContext, Page, expect, sync_playwright
 from secure_web import PASSWORDS, SecureWeb
 from ui_harness import FakeMaster, FakeWorker, Served, UiHarness, busy_cluster, serve, shared_cluster
@@ -120,7 +119,7 @@ def browser(tmp_path_factory: pytest.TempPathFactory) -> Iterator[BrowserContext
     """One Chromium with an empty profile for all tests of this module."""
     chromium = os.environ.get("CHROMIUM") or shutil.which("chromium")
     if chromium is None:
-        missing("no Chromium: apt-get install chromium, or set CHROMIUM to one")
+        pytest.skip("no Chromium: apt-get install chromium, or set CHROMIUM to one")
     with sync_playwright() as playwright:
         context = playwright.chromium.launch_persistent_context(
             tmp_path_factory.mktemp("profile"),

@@ -113,7 +113,7 @@ def test_hang_fails_if_the_watchdog_stays_enabled(tmp_path: Path, after: str, co
             script = [sys.executable, *(word.replace("/run/systemd/notify", place) for word in command[1:])]
             done = subprocess.run(script, env={"PATH": f"{tmp_path}:/usr/bin:/bin"}, capture_output=True, text=True, check=False)
             if "Operation not permitted" in done.stderr:
-                pytest.skip("no credentials of others here")
+                pytest.skip("not applicable: no credentials of others here")
             assert (done.returncode, systemd.recv(100)) == (wanted, sent), done.stderr
             assert ("WatchdogUSec is 20000000" in done.stderr) == bool(wanted)
 
@@ -306,7 +306,7 @@ def test_partition_and_rollback_are_idempotent() -> None:
     script = " && ".join([*lines, back, back, "nft list ruleset"])
     done = subprocess.run(["unshare", "--net", "sh", "-c", script], capture_output=True, text=True, check=False)
     if "Operation not permitted" in done.stderr:
-        pytest.skip("no network namespaces here")
+        pytest.skip("not applicable: no network namespaces here")
     assert (done.returncode, done.stdout) == (0, ""), done.stderr
 
 
@@ -333,7 +333,7 @@ def test_full_disk_rejects_writes_and_is_restored(tmp_path: Path, run: Callable[
     everything = script.replace("exit 0\n", f"{quoted} && {quoted} && ! grep -q spark-ha-drill /proc/self/mounts\n")
     done = run("unshare", "--mount", "--propagation", "private", "sh", "-c", everything, "x", *inject)
     if "Operation not permitted" in done.stderr:
-        pytest.skip("no mounts here")
+        pytest.skip("not applicable: no mounts here")
     assert done.returncode == 0, done.stderr
     assert sorted(file.name for file in log.iterdir()) == ["kept"]
     assert noted(tmp_path) == ["restart spark-master.service"], "once, when there was something to mend"

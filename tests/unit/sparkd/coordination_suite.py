@@ -171,7 +171,7 @@ class EngineHarness(ABC):
 
 def needs(harness: EngineHarness, what: str) -> None:
     if not getattr(harness, what):
-        pytest.skip(f"this engine has no {what}")
+        pytest.skip(f"not applicable: this engine has no {what}")
 
 
 def contents(loaded: Loaded) -> list[tuple[str, str, Record]]:

@@ -82,7 +82,7 @@ async def test_a_full_disk_fails_commits_but_keeps_the_leader(tmp_path: Path, mo
     await b.engine.close()
 
 
-@pytest.mark.skipif(os.geteuid() == 0, reason="root ignores file permissions")
+@pytest.mark.skipif(os.geteuid() == 0, reason="not applicable: root ignores file permissions")
 async def test_an_unwritable_directory_is_named_in_the_error(tmp_path: Path) -> None:
     tmp_path.chmod(0o500)
     a = await join(tmp_path / "recovery", "a")

@@ -159,7 +159,7 @@ def test_most_recently_used_control_directory_wins(tmp_path: Path) -> None:
 def test_move_to_another_file_system_keeps_a_live_shim(tmp_path: Path) -> None:
     memory = Path("/dev/shm")
     if not memory.is_dir() or memory.stat().st_dev == tmp_path.stat().st_dev:
-        pytest.skip("no second file system")
+        pytest.skip("not applicable: no second file system")
     state_dir = memory / f"sparkd-test-{os.getpid()}"
 
     async def history() -> None:

@@ -213,7 +213,7 @@ def test_shim_in_a_container_with_the_same_path_is_ignored(tmp_path: Path) -> No
     with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL) as container:
         assert container.stdout is not None
         if container.stdout.readline() != b"ready\n":
-            pytest.skip("no namespaces for this user")
+            pytest.skip("not applicable: no namespaces for this user")
         found = restore_live_shims(where(tmp_path / "work"))
         container.kill()
     assert found == frozenset() and not run.exists()
