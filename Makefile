@@ -110,7 +110,7 @@ workload_tests := tests/simulation/test_workload.py
 
 .PHONY: unit
 unit: tools-check ## Run unit tests and the fault simulation
-	@$(stage) "Unit tests" pytest -q -n auto --maxprocesses 4 --dist worksteal $(slowest) tests/unit tests/simulation --ignore $(workload_tests)
+	@$(stage) "Unit tests" pytest -q -n 3 --dist worksteal $(slowest) tests/unit tests/simulation --ignore $(workload_tests)
 
 .PHONY: workloads
 workloads: tools-check ## Check the scheduler's efficiency on simulated workloads

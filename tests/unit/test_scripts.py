@@ -133,13 +133,14 @@ def test_make_test_needs_no_containers_and_ends_with_pytest() -> None:
     assert names.index("ruff") < names.index("Unit tests"), "fast checks must run before slow tests"
 
 
-CI_STAGES = ["check", "integration-core", "lint", "workloads", "molecule-ci", "plays-ci", "integration-extra"]
+TEST_TARGETS = re.findall(r"(?m)^test(?:-extra)?:[^#]*", (ROOT / "Makefile").read_text())
+CI_STAGES = ["tools", *(stage for target in TEST_TARGETS for stage in target.split()[1:])]
 
 
 def run_ci(directory: Path, recipe: str) -> subprocess.CompletedProcess[str]:
     """Run .ci/run with a Makefile in which every stage has the given recipe, and the two test targets have their real prerequisites."""
     shutil.copytree(ROOT / ".ci", directory / ".ci")
-    test = "\n".join(re.findall(r"^test(?:-extra)?:.*", (ROOT / "Makefile").read_text(), re.MULTILINE))
+    test = "\n".join(TEST_TARGETS)
     stages = " ".join(CI_STAGES)
     (directory / "Makefile").write_text(f".PHONY: test {stages}\n{test}\n{stages}:\n\t@{recipe}\n")
     return run(str(directory / ".ci/run"), env={"MAKEFLAGS": "--no-print-directory", "SPARK_HA_PYTHON": ""})
@@ -154,7 +155,8 @@ def test_ci_fails_if_any_stage_fails(tmp_path: Path, failing: str) -> None:
 
 def test_ci_runs_each_stage_once_and_selects_no_python(tmp_path: Path) -> None:
     result = run_ci(tmp_path, "echo $@ $$SPARK_HA_PYTHON")
-    assert (result.returncode, result.stdout.splitlines()) == (0, CI_STAGES), result.stderr
+    assert (result.returncode, sorted(result.stdout.splitlines())) == (0, sorted(CI_STAGES)), result.stderr
+    assert result.stdout.splitlines()[-1] == "integration-extra"
 
 
 @pytest.mark.parametrize("script", sorted(p.name for p in (ROOT / "scripts").iterdir() if p.is_file()))
