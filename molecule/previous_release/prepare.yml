@@ -12,7 +12,7 @@
       ansible.builtin.shell:
         cmd: |
           set -eu
-          commit=$(git rev-parse --verify "$RELEASE^{commit}") || { echo "PREVIOUS_RELEASE=$RELEASE is not a commit of this clone."; exit 1; }
+          commit=$(git rev-parse --verify "$RELEASE^{commit}") || { echo "PREVIOUS_RELEASE=$RELEASE is not a commit."; exit 1; }
           rm -rf "$CHECKOUT"
           git clone --quiet --shared --no-checkout . "$CHECKOUT"
           git -C "$CHECKOUT" checkout --quiet "$commit"

@@ -1,7 +1,7 @@
 ---
 # Runs site.yml (or site_playbook) as a user would, with this run's inventories (or site_inventories). Sets site_run, site_changed (recap
-# lines with changes) and site_output. If site_refuses is set, the run must fail and its output must contain that text. site_checkout selects
-# another checkout of the project.
+# lines with changes) and site_output. If site_refuses is set, the run must fail and its output must contain that text.
+# site_checkout selects another checkout of the project.
 - name: Run site.yml
   ansible.builtin.command:
     argv: >-
