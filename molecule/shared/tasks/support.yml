@@ -5,7 +5,7 @@
     support_folder: "{{ lookup('ansible.builtin.env', 'MOLECULE_EPHEMERAL_DIRECTORY') }}/support"
 
 - name: Run support.yml
-  ansible.builtin.import_tasks: "{{ playbook_dir }}/../shared/tasks/site.yml"
+  ansible.builtin.import_tasks: ../tasks/site.yml  # A bare name would select the site.yml in the working directory.
   vars:
     site_playbook: playbooks/support.yml
     site_options: [-e, "support_file={{ support_folder }}.tar.gz"]
