@@ -97,7 +97,7 @@ def test_a_dead_leader_is_fenced_and_the_standby_leads(cluster: tuple[Ensemble, 
     # A repeated fence does nothing, and neither does a fence whose record names another session.
     assert leader.call("fence")[0]["result"] == "already gone"
     record = json.loads(leader.record.read_text())
-    record["session"] = record["session"] + 1
+    record["session"] += 1_000_000  # ZooKeeper numbers sessions consecutively, so the next id can belong to the standby.
     leader.record.write_text(json.dumps(record))
     assert leader.call("fence")[0]["result"] == "already gone"
     # A record from another boot is ignored, even if all its other fields match.
