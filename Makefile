@@ -82,7 +82,7 @@ slowest := --durations 10 --durations-min 10
 test: check integration-core ## Run ruff, mypy, unit tests, the fault simulation and a few tests with real ZooKeeper and Spark
 
 .PHONY: test-extra
-test-extra: lint workloads molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root, takes half an hour)
+test-extra: lint workloads molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root, takes up to an hour)
 
 .PHONY: check
 check: lint-python unit ## Run ruff, mypy, unit tests and the fault simulation
