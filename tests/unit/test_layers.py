@@ -20,7 +20,7 @@ SPARKD = [
     "config coordination audit",
     "settings util",
     "core",
-    "secret_keys class_archive pip_config __init__ __version__",
+    "secret_keys class_archive connectors pip_config __init__ __version__",
     "aliases",
 ]
 MODULE_UTILS = [

@@ -17,6 +17,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from ... import connectors
 from ...config.files import FileProblem
 from ...config.sources import property_file
 from ...core import codec
@@ -74,6 +75,7 @@ async def prepare(request: Request) -> tuple[launch.Launch, Path | None]:
         defaults = await asyncio.to_thread(_defaults, place)
         description, command = security.with_host_settings(description, command, auth, defaults)
         description, command = await in_thread(_with_event_log, owner, description, command, defaults)
+        description, command = await in_thread(_with_connectors, place.spark_home, description, command, defaults)
         hadoop = _hadoop(description, command, place, defaults)
     else:
         hadoop, defaults = None, {}
@@ -190,6 +192,16 @@ def _with_event_log(
     owner: str, description: DriverDescription, command: Command | None, defaults: Mapping[str, str]
 ) -> tuple[DriverDescription, Command | None]:
     return launch.with_properties(description, command, event_log.extra_properties(owner, description.properties, defaults))
+
+
+def _with_connectors(
+    home: str, description: DriverDescription, command: Command | None, defaults: Mapping[str, str]
+) -> tuple[DriverDescription, Command | None]:
+    """Return a driver with the properties of the connectors in its Spark home. The submitter's Spark may have other connectors."""
+    listing, given = Path(home, connectors.INSTALLED), description.properties
+    wanted = connectors.configured(given, listing.read_text().split() if listing.exists() else (), defaults)
+    description, command = launch.only_properties(description, command, lambda key: key in wanted or key not in given)
+    return launch.with_properties(description, command, {key: value for key, value in wanted.items() if given.get(key) != value})
 
 
 def _hadoop(

@@ -55,6 +55,8 @@ def executor(
     url = f"{place.web_ui}/logPage/?appId={ref.owner}&executorId={ref.number}&logType="
     environment = base_environment(place, {})
     library = java.library_path(command.library_path_entries, command.environment, environment)
+    if dirs:  # Hadoop's S3 client buffers its uploads there.
+        environment.setdefault("LOCAL_DIRS", ",".join(dirs))
     environment |= command.environment
     environment |= {"SPARK_EXECUTOR_DIRS": ":".join(dirs), "SPARK_LAUNCH_WITH_SCALA": "0"}
     environment |= {"SPARK_LOG_URL_STDERR": f"{url}stderr", "SPARK_LOG_URL_STDOUT": f"{url}stdout"}

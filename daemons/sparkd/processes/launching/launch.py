@@ -17,7 +17,7 @@ import dataclasses
 import os
 import re
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from ...config.child_env import inherited, without_paths
@@ -152,10 +152,16 @@ def driver(
         if command is not None and not wrapped:
             raise LaunchError("no Spark is installed on this worker (SPARK_HOME)")
         if command is None:
+            if wrapped and description.properties.get("spark.jars.packages"):
+                # DriverWrapper loads the packages only in the driver. SparkSubmit, in the same JVM, also sends them to the executors.
+                options, files = _submit_options(_properties(description, place, environment), place)
+                arguments = [*options, "--class", description.main_class, "spark-internal", *arguments]
+                description = dataclasses.replace(description, main_class="org.apache.spark.deploy.SparkSubmit")
             command = _command(description, place, environment, arguments)
         elif given_file:
             command = dataclasses.replace(command, java_opts=(*command.java_opts, f"-D{DRIVER_RESOURCES}={given_file}"))
-        argv, files = _jvm(command, description.memory_mb, place, environment, resource)
+        argv, option_files = _jvm(command, description.memory_mb, place, environment, resource)
+        files |= option_files
     elif description.kind == "python":
         argv, files = _python(description, place, environment, resource, arguments)
     else:
@@ -173,6 +179,25 @@ def with_properties(
     if command is not None:  # Appending overrides earlier values, because Java uses the last -D option for a key.
         command = dataclasses.replace(command, java_opts=(*command.java_opts, *(f"-D{key}={value}" for key, value in more.items())))
     return dataclasses.replace(description, properties={**description.properties, **more}), command
+
+
+def only_properties(
+    description: DriverDescription, command: Command | None, kept: Callable[[str], bool]
+) -> tuple[DriverDescription, Command | None]:
+    """Return a driver's description and command without the properties for which `kept` is false."""
+    description = dataclasses.replace(
+        description,
+        properties={key: value for key, value in description.properties.items() if kept(key)},
+        java_options=tuple(option for option in description.java_options if kept(property_of(option))),
+    )
+    if command is not None:
+        command = dataclasses.replace(command, java_opts=tuple(option for option in command.java_opts if kept(property_of(option))))
+    return description, command
+
+
+def property_of(option: str) -> str:
+    """Return the property that a JVM option sets, or ""."""
+    return option[2:].partition("=")[0] if option.startswith("-D") else ""
 
 
 def fill(texts: Sequence[str], values: Mapping[str, str]) -> list[str]:
@@ -281,9 +306,8 @@ def _python(
         environment["PYTHONPATH"] = joined
     if description.library_path:
         environment[java.LIBRARY_PATH] = java.library_path(description.library_path, description.environment, base_environment(place, {}))
-    # The Python program is already the driver, so its SparkContext must run in client mode. The submitted driver memory becomes the heap
-    # size of the JVM that PySpark starts.
-    own = {"spark.driver.memory": f"{description.memory_mb}m"} | properties | {"spark.submit.deployMode": "client"}
+    # The submitted driver memory becomes the heap size of the JVM that PySpark starts.
+    own = {"spark.driver.memory": f"{description.memory_mb}m"} | properties
     # PySpark starts its JVM as "pyspark-shell", which enables console progress bars. They would clutter the driver's log.
     own.setdefault("spark.ui.showConsoleProgress", "false")
     files: dict[str, str] = {}
@@ -295,9 +319,16 @@ def _python(
             raise LaunchError(f"{key} cannot be used: {error}") from error
         if hidden:
             own[key], files = shlex.join(visible), files | hidden
+    options, written = _submit_options(own, place)
+    environment["PYSPARK_SUBMIT_ARGS"] = shlex.join([*options, "pyspark-shell"])
+    return [python, resource, *arguments], files | written
+
+
+def _submit_options(properties: Mapping[str, str], place: LaunchContext) -> tuple[list[str], dict[str, str]]:
+    """Return SparkSubmit's options and their private file. The process is already the driver, so the deploy mode is client."""
+    own = {**properties, "spark.submit.deployMode": "client"}
     text = "".join(f"{java.property_text(key)}={java.property_text(value)}\n" for key, value in own.items() if key.startswith("spark."))
-    environment["PYSPARK_SUBMIT_ARGS"] = shlex.join(["--properties-file", f"{place.private}/spark.properties", "pyspark-shell"])
-    return [python, resource, *arguments], files | {"spark.properties": text}
+    return ["--properties-file", f"{place.private}/spark.properties"], {"spark.properties": text}
 
 
 def _py_files(properties: Mapping[str, str]) -> list[str]:

@@ -13,7 +13,7 @@ from ...core.values import DriverDescription, RunAs
 from ...rpc.spark.auth_settings import AUTHENTICATE, auth_properties
 from ...rpc.spark.messages import Command
 from ...settings import SparkAuth
-from .launch import with_properties
+from .launch import only_properties, property_of, with_properties
 
 #: Prefixes of the properties that the host decides on a secure cluster, in addition to spark.authenticate.
 AUTH_PREFIXES = ("spark.authenticate.", "spark.network.crypto.")
@@ -32,7 +32,7 @@ UMASK_KEY = "spark.hadoop.fs.permissions.umask-mode"
 
 def authenticates(java_options: Sequence[str]) -> bool:
     """Return whether JVM options enable spark.authenticate. Java uses the last option for a key."""
-    values = [option.partition("=")[2] for option in java_options if _key(option) == AUTHENTICATE]
+    values = [option.partition("=")[2] for option in java_options if property_of(option) == AUTHENTICATE]
     return bool(values) and _is_true(values[-1])
 
 
@@ -71,14 +71,7 @@ def with_host_settings(
     def kept(key: str) -> bool:
         return key not in removed and not key.startswith(prefixes)
 
-    description = replace(
-        description,
-        properties={key: value for key, value in description.properties.items() if kept(key)},
-        java_options=tuple(option for option in description.java_options if kept(_key(option))),
-    )
-    if command is not None:
-        command = replace(command, java_opts=tuple(option for option in command.java_opts if kept(_key(option))))
-    return with_properties(description, command, own)
+    return with_properties(*only_properties(description, command, kept), own)
 
 
 def with_private_output(
@@ -86,14 +79,9 @@ def with_private_output(
 ) -> tuple[DriverDescription, Command | None]:
     """Return a separate user's driver with this host's umask for Hadoop, unless the submission sets a umask."""
     options = description.java_options if command is None else command.java_opts
-    if UMASK_KEY in (*description.properties, *map(_key, options)):
+    if UMASK_KEY in (*description.properties, *map(property_of, options)):
         return description, command
     return with_properties(description, command, {UMASK_KEY: defaults.get(UMASK_KEY, "077")})
-
-
-def _key(option: str) -> str:
-    """Return the property that a JVM option sets, or ""."""
-    return option[2:].partition("=")[0] if option.startswith("-D") else ""
 
 
 def _is_true(text: str) -> bool:

@@ -1,0 +1,93 @@
+"""The named connectors: their Maven coordinates and their Spark properties. The roles and the worker share this module. No I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field
+
+#: The file in a Spark home that lists its connectors, one on each line.
+INSTALLED = "extra-jars/connectors"
+#: The property that lists the connectors whose classes a configuration names.
+MARKER = "spark.ha.connectors"
+#: The only property of the table whose value is a list.
+EXTENSIONS = "spark.sql.extensions"
+
+
+@dataclass(frozen=True, slots=True)
+class Connector:
+    """A row of the table.
+
+    `releases` maps the first supported release of each Spark minor version, or "" for all versions, to coordinates. `classes` has the
+    properties that name the connector's classes. Drivers inherit the host's properties that start with one of the prefixes in `settings`.
+    """
+
+    releases: Mapping[str, str]
+    classes: Mapping[str, str] = field(default_factory=dict)
+    settings: tuple[str, ...] = ()
+
+
+CONNECTORS = {
+    "s3": Connector(
+        # In earlier patch releases, the commit protocol turns a dynamic overwrite into an append on all other file systems (SPARK-56588).
+        dict.fromkeys(
+            ("3.5.9", "4.0.4", "4.1.2", "4.2.0", "4.3.0"),
+            "org.apache.hadoop:hadoop-aws:{hadoop} org.apache.spark:spark-hadoop-cloud_{scala}:{spark}",
+        ),
+        {
+            "spark.sql.sources.commitProtocolClass": "org.apache.spark.internal.io.cloud.PathOutputCommitProtocol",
+            "spark.sql.parquet.output.committer.class": "org.apache.spark.internal.io.cloud.BindingParquetOutputCommitter",
+        },
+        ("spark.hadoop.fs.s3a.", "spark.sql.warehouse.dir"),
+    ),
+    "iceberg": Connector(
+        dict.fromkeys(("3.5.0", "4.0.0", "4.1.0"), "org.apache.iceberg:iceberg-spark-runtime-{minor}_{scala}:1.12.0"),
+        {EXTENSIONS: "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions"},
+        ("spark.sql.catalog.", "spark.sql.defaultCatalog", "spark.sql.iceberg."),
+    ),
+    "delta": Connector(
+        {"3.5.3": "io.delta:delta-spark_{scala}:3.3.3"}
+        | dict.fromkeys(("4.0.1", "4.1.0", "4.2.0"), "io.delta:delta-spark_{minor}_{scala}:4.4.1"),
+        {
+            EXTENSIONS: "io.delta.sql.DeltaSparkSessionExtension",
+            "spark.sql.catalog.spark_catalog": "org.apache.spark.sql.delta.catalog.DeltaCatalog",
+        },
+        ("spark.delta.", "spark.databricks.delta.", "spark.io.delta."),
+    ),
+    "kafka": Connector({"": "org.apache.spark:spark-sql-kafka-0-10_{scala}:{spark}"}, settings=("spark.kafka.",)),
+    "postgresql": Connector({"": "org.postgresql:postgresql:42.7.15"}),
+}
+
+
+def configured(given: Mapping[str, str], installed: Collection[str], defaults: Mapping[str, str] | None = None) -> dict[str, str]:
+    """Return the properties of a driver whose Spark has the `installed` connectors.
+
+    `given` takes precedence. It may come from a configuration for other connectors, whose classes are then removed.
+    `defaults` holds the host's spark-defaults.conf.
+    """
+    rows = _rows(installed)
+    prefixes = tuple(prefix for row in rows for prefix in row.settings)
+    found = {key: value for key, value in _without_missing(defaults or {}, installed).items() if key.startswith(prefixes)}
+    found |= _without_missing(given, installed)
+    for row in rows:
+        for key, name in row.classes.items():
+            if name not in _items(found.setdefault(key, name)) and key == EXTENSIONS:
+                found[key] = ",".join([*_items(found[key]), name])
+    return found | ({MARKER: ",".join(installed)} if installed else {})
+
+
+def _without_missing(properties: Mapping[str, str], installed: Collection[str]) -> dict[str, str]:
+    """Return the properties without the classes that were added for connectors that are not installed."""
+    found = dict(properties)
+    for row in _rows(name for name in _items(found.pop(MARKER, "")) if name not in installed):
+        for key, name in row.classes.items():
+            if rest := [item for item in _items(found.pop(key, "")) if item != name]:
+                found[key] = ",".join(rest)
+    return found
+
+
+def _rows(names: Iterable[str]) -> list[Connector]:
+    return [CONNECTORS[name] for name in names if name in CONNECTORS]
+
+
+def _items(text: str) -> list[str]:
+    return text.replace(",", " ").split()
