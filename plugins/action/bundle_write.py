@@ -10,7 +10,7 @@ from ansible.errors import AnsibleError
 from ansible.plugins.action import ActionBase
 from ansible.template import Templar
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts, python_lock, spark_extras
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts, connectors, maven, python_lock, spark_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.bundle_writer import BundleWriter, platforms
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.scala import Scala
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import TreeError
@@ -71,7 +71,13 @@ class Contents:
             names = ("scala_version", "scala_urls", "scala_checksum", "cluster_scala_line", "spark_version")
             scala = Scala({**{name: variables[name] for name in names}, "spark_artifact": self.sparks[version]})
             self._add_url(scala.archive_urls(), variables["scala_checksum"])
-        for jar in spark_extras.jars(variables["spark_extra_jars"]):
+        jars = spark_extras.jars(variables["spark_extra_jars"])
+        if variables["spark_connectors"] and self._is_new(connectors.LOCK):
+            earlier = self._writer.directory / connectors.LOCK
+            lock = maven.locked(variables, connectors.parse_lock(earlier.read_bytes()) if earlier.is_file() else {})
+            self._writer.add_text(connectors.LOCK, connectors.lock_text(lock))
+            jars += maven.jars(lock, variables["spark_maven_repositories"])
+        for jar in jars:
             if not jar.is_url:
                 self.local_files.add(jar.source)
             elif self._is_new(jar.source, str(jar.checksum)):

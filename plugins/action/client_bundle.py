@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import re
 import shlex
 import stat
@@ -17,7 +18,13 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import names, pem, plan
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client import access, credentials, settings, tokens
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_lock, python_packages, user_registry
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
+    artifacts,
+    connectors,
+    python_lock,
+    python_packages,
+    user_registry,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import Target
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
@@ -37,6 +44,8 @@ FILES = (
     "token",
     "connect.sh",
     "connect.token",
+    "connectors.sh",
+    "connectors.conf",
     *credentials.FILES,
 )
 
@@ -85,8 +94,22 @@ class ActionModule(HostAction):
         if variables["cluster_connect"] and (granted.connect if secure else submits):
             templates.append("connect.sh")
             files |= {"connect.token": f"{connect_settings.token(granted.connect)}\n".encode()} if secure else {}
+        files |= self._connectors(properties) if submits else {}
         computed = {"properties": properties, "files": [*files, *templates], "python": python, "packages": packages}
         return files | {template: self.render(f"client/{template}.j2", **computed).encode() for template in templates}
+
+    def _connectors(self, properties: Mapping[str, str]) -> dict[str, bytes]:
+        """Return the files that give a client-mode driver the deployed connectors."""
+        locks = [connectors.parse_lock(base64.b64decode(str(text))) for text in self._registered("connectors", "content").values()]
+        if not (part := locks[0].get(str(self.variables["spark_version"])) if locks else None):
+            return {}
+        self.mark_encrypted(*{"spark_defaults"} & set(self.variables))
+        urls = map(artifacts.public_url, connectors.repository_urls(self.variables["spark_maven_repositories"], part["central"]))
+        properties = settings.with_connectors(self.variables, properties, part["connectors"])
+        return {
+            "connectors.sh": self.render("client/connectors.sh.j2", jars=part["jars"], repositories=list(urls)).encode(),
+            "connectors.conf": self.render("client/spark-defaults.conf.j2", properties=properties).encode(),
+        }
 
     def _access(self, name: str) -> access.Access:
         """Return the bundle's role and secrets. They depend on the deployed users, because the inventory may be outdated."""

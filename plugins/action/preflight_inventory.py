@@ -137,7 +137,7 @@ class ActionModule(DocumentedAction):
         inventory = self._inventory(variables, args)
         misread = [dataclasses.replace(item, hosts=tuple(hosts)) for item, hosts in self._misread.items()]
         problems = (*misread, *preflight_rules.check(inventory), *_missing_bundles(inventory, self._loader.get_basedir()))
-        found = [preflight_model.masked(item, self._secrets) for item in (*controller.check(inventory), *problems)]
+        found = [preflight_model.masked(item, self._secrets) for item in (*controller.check(inventory), *problems, *_files(variables))]
         for item in found:
             if item.warning:
                 subject = f"{item.variable}: {item.value}" if item.value else item.variable
@@ -257,6 +257,14 @@ def _missing_bundles(inventory: preflight_model.Inventory, playbook_dir: str) ->
             problem = f"The controller has no bundle in this directory: {manifest} is missing or unreadable."
             fix = "set it to the directory that playbooks/bundle.yml wrote, or remove the variable to download the software."
             yield preflight_model.Problem(hosts, "cluster_bundle", str(value), problem, fix)
+
+
+def _files(variables: Mapping[str, Any]) -> Iterator[preflight_model.Problem]:
+    """Find directories named files that Ansible parses as part of the inventory."""
+    if not any(re.search(pattern, "files") for pattern in constants.INVENTORY_IGNORE_PATTERNS):
+        for path in filter(os.path.isdir, (f"{source}/files" for source in variables.get("ansible_inventory_sources", ()))):
+            problem = "Ansible parses every file in this directory as an inventory."
+            yield preflight_model.Problem((), "inventory", path, problem, preflight_rules.MOVE_FILES, warning=True)
 
 
 def _verifiable(tested: Iterable[str], values: Iterable[Mapping[str, Any]]) -> list[str]:

@@ -10,8 +10,8 @@ from ansible.utils.display import Display
 from ansible_collections.spark_ha.standalone.plugins.filter.cluster_peers import cluster_peers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import applications as preflight_applications
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connect as preflight_connect
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults as preflight_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
+    connectors,
     foreign,
     launcher,
     port_ranges,
@@ -20,6 +20,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
     security_switch,
     system,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults as preflight_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import measured as preflight_measured
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths as preflight_paths
@@ -65,6 +66,7 @@ class ActionModule(DocumentedAction):
             ]
             facts = {host: probe["facts"] for host, probe in probed.items()}
             problems += [*security.evaluate(needs, facts), *port_ranges.evaluate(needs, facts), *preflight_connect.evaluate(needs, facts)]
+            problems += connectors.evaluate(needs, facts)
             # The missing variable also causes other problems, whose advice would mislead.
             if forgotten := security_switch.forgotten(needs, _excluded_masters(variables) | _probed_masters(variables) | facts):
                 return _report(forgotten, probes)

@@ -12,7 +12,7 @@ from typing import Any
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras, spark_security, user_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import maven, spark_extras, spark_security, user_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_files import (
     secrets_warning,
@@ -41,6 +41,10 @@ class ActionModule(HostAction):
         variables = self.variables
         self.mark_encrypted(*MAY_BE_ENCRYPTED)
         jars = spark_extras.jar_paths(spark_extras.jars(variables["spark_extra_jars"]), variables)
+        lock = variables["__spark_connectors"]["lock"] if variables["spark_connectors"] else {}
+        own = set(map(spark_extras.artifact, jars))  # An extra jar replaces a connector's jar of the same library.
+        locked = spark_extras.jar_paths(list(maven.jars(lock, variables["spark_maven_repositories"])), variables) if lock else {}
+        jars |= {path: jar for path, jar in locked.items() if spark_extras.artifact(path) not in own}
         conf_files = [self._with_content(file) for file in spark_extras.conf_files(variables["spark_conf_files"])]
         state = spark_extras.parse_state(
             self._checked_query(
@@ -50,11 +54,22 @@ class ActionModule(HostAction):
                 "Listing the extra jars and configuration files",
             )
         )
-        files = spark_files(variables, self.render, self._event_logs_reachable(), state, conf_files)
-        sources = {path: self._local_copy(jar) for path, jar in jars.items()}
-        uploads, jar_entries = spark_extras.jar_entries({path: sha256 for path, (_, sha256) in sources.items()}, state)
+        only_new_jars = self._task.args.get("only_new_jars")
+        files = [] if only_new_jars else spark_files(variables, self.render, self._event_logs_reachable(), state, conf_files, lock)
+        sources, pruned = {path: self._local_copy(jar) for path, jar in jars.items()}, (variables["_spark_version_dir"], *state.never_main)
+        digests = {path: sha256 for path, (_, sha256) in sources.items()}
+        uploads, jar_entries = spark_extras.jar_entries(digests, state, () if only_new_jars else pruned)
         for path in uploads:
             self._upload(sources[path][0], path)
+        if only_new_jars:
+            if uploads:
+                self.put_files(jar_entries)
+            return
+        if kept := spark_extras.kept_jars(jars, state, pruned):
+            Display().warning(
+                f"A former spark_version keeps these jars while it is in spark_extra_versions: {', '.join(kept)}. "
+                "To install them on new workers too, list them in spark_extra_jars with that version in `versions`."
+            )
         self._ensure_users(files)
         # host_files applies the entries in order, and one entry in `files` points the spark_home link to the new Spark version.
         # List the jars first, so that they are in place before that version becomes active.

@@ -75,6 +75,10 @@ options:
     description: An account that runs jobs, and must be able to write to O(warehouse). If empty, it is O(user).
     type: str
     default: ""
+  s3_locations:
+    description: S3 URLs, and whether each must be writable. If there are any, the module checks only these, and starts a JVM to do so.
+    type: dict
+    default: {}
   record:
     description: The file that stores the result for the next run and for the status report.
     type: path
@@ -138,6 +142,7 @@ def main() -> None:
             "connect_unit": {"type": "str", "default": ""},
             "connect_user": {"type": "str", "default": ""},
             "job_user": {"type": "str", "default": ""},
+            "s3_locations": {"type": "dict", "default": {}},
             "record": {"type": "path", "default": RECORD},
         }
     )

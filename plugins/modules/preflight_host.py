@@ -442,6 +442,7 @@ def main() -> None:
         "noexec": noexec(wanted["tmp_dir"]) if wanted["tmp_dir"] else False,
         "spark_installed": installed(wanted["spark_root"], wanted["spark_home"]),
         "spark_has_connect": bool(wanted["spark_home"]) and any(Path(wanted["spark_home"]).glob(JAR)),
+        "spark_has_s3": any(jar for word in ("aws", "s3") for jar in Path(wanted["spark_home"]).glob(f"jars/*{word}*")),
         "python_packages": any(Path("/opt/spark-ha/packages").glob("env-*")),
         "spark_users": users(wanted["spark_root"], "spark-", wanted["spark_home"]) if wanted["spark_root"] else [],
     }

@@ -176,3 +176,13 @@ def test_inventories_set_only_variables_that_a_role_defines(inventory: str) -> N
     for path in (ROOT / "inventory" / inventory).rglob("*_vars/**/*.yml"):
         names |= commented_settings(path)
     assert {name for name in names - specified() if not name.startswith(("ansible_", "vault_"))} == set()
+
+
+def test_the_directory_files_is_ignored_or_recognized(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "inventory/files").mkdir(parents=True)
+    (tmp_path / "inventory/hosts").write_text("[spark_masters]\nlocalhost\n")
+    (tmp_path / "inventory/files/hive-site.xml").write_text("<configuration>\n</configuration>\n")
+    assert "configuration" not in run("ansible-inventory", "-i", f"{tmp_path}/inventory", "--graph")
+    monkeypatch.setenv("ANSIBLE_INVENTORY_IGNORE_REGEX", "^other$")
+    with pytest.raises(AssertionError, match=r"(?s)lines of a file.*parses every file"):
+        run("ansible-playbook", "-i", f"{tmp_path}/inventory", "-c", "local", "--check", "site.yml")

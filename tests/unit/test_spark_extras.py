@@ -34,9 +34,19 @@ def test_only_missing_and_changed_jars_are_uploaded_and_unlisted_jars_are_remove
     same, changed, old = (write(root / f"extra-jars/{name}.jar", text) for name, text in (("a", "jar"), ("b", "drift"), ("old", "jar")))
     write(root / "jars/by-hand.jar", "jar")
     wanted = dict.fromkeys((same, changed, f"{root}/extra-jars/new.jar"), SHA256)
-    uploads, entries = spark_extras.jar_entries(wanted, host_state(root, *wanted))
+    uploads, entries = spark_extras.jar_entries(wanted, host_state(root, *wanted), [str(root)])
     assert uploads == list(wanted)[1:]
     assert [entry["path"] for entry in entries if entry["state"] == "absent"] == [f"{root}/jars/old.jar", old]
+
+
+def test_a_former_spark_version_keeps_its_jars_unless_another_release_replaces_them(tmp_path: Path) -> None:
+    former, extra = tmp_path / "spark-3.5.9", tmp_path / "spark-3.4.4"
+    for home, name in ((former, "hadoop-aws-3.3.4"), (former, "postgresql-42.1"), (extra, "unlisted")):
+        write(home / f"extra-jars/{name}.jar", "jar")
+    (former / "conf").symlink_to("/etc/spark")
+    state = spark_extras.parse_state(subprocess.getoutput(spark_extras.state_query("/none", [str(former), str(extra)], [], str(tmp_path))))  # noqa: S605
+    _, entries = spark_extras.jar_entries({f"{former}/extra-jars/org.postgresql_postgresql-42.7.jar": SHA256}, state, state.never_main)
+    assert {Path(entry["path"]).stem for entry in entries if entry["state"] == "absent"} == {"postgresql-42.1", "unlisted"}
 
 
 def test_an_existing_jar_is_never_replaced(tmp_path: Path) -> None:
@@ -103,7 +113,10 @@ def test_only_files_from_the_inventory_are_removed(tmp_path: Path) -> None:
     write(tmp_path / "by-hand.xml", "")
     files = spark_extras.conf_files({"kept.xml": "<a/>"})
     entries = spark_files._configuration_files(variables(), lambda *_, **__: "", True, host_state(tmp_path), files)
-    assert [entry["path"] for entry in entries if entry.get("state") == "absent"] == ["/c/old.xml", "/c/without-secrets"]
+    assert [entry["path"] for entry in entries if entry.get("state") == "absent" and entry["path"].startswith("/c/")] == [
+        "/c/old.xml",
+        "/c/without-secrets",
+    ]
 
 
 @pytest.mark.parametrize(

@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_packages, spark_config, spark_security
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors, python_packages, spark_config, spark_security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_secrets import with_redaction
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connectors import configured
 
 #: Spark expands this reference in its TLS settings, so the bundle works in any directory. env.sh sets the variable.
 BUNDLE = "${env:SPARK_CONF_DIR}"
@@ -45,3 +47,10 @@ def properties(
             found |= {key: value for key, value in written(variables["spark_defaults"]).items() if key in spark_security.PRIVATE_OUTPUT}
     result: dict[str, str] = with_redaction(written(found) | written(variables["client_spark_defaults"]))
     return result
+
+
+def with_connectors(variables: Mapping[str, Any], own: Mapping[str, str], installed: list[str]) -> dict[str, str]:
+    """Return a bundle's properties with the connectors' classes and settings, but without the cluster's secrets."""
+    given = variables["spark_defaults"] if "spark_defaults" in set(variables) else {}
+    cluster = written(connectors.s3_properties(variables, with_keys=False)) | written(given)
+    return dict(configured(own, installed, {key: value for key, value in cluster.items() if not is_secret(key, value)}))

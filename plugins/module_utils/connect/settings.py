@@ -6,7 +6,9 @@ import hmac
 from collections.abc import Mapping
 from typing import Any
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connectors import EXTENSIONS, configured
 
 Variables = Mapping[str, Any]
 
@@ -64,6 +66,8 @@ def properties(variables: Variables) -> dict[str, str]:
     if variables["spark_connect_queue"]:
         found[QUEUE] = variables["spark_connect_queue"]
     result: dict[str, str] = written(found) | written(variables["spark_connect_properties"])
+    if EXTENSIONS in result:
+        result[EXTENSIONS] = configured(result, connectors.of_version(variables))[EXTENSIONS]
     return result
 
 

@@ -3,6 +3,7 @@
 SHA256SUMS      the checksums of all other files
 README          the instructions, which also mark the directory as a bundle
 spark/          each Spark version as the archive that hosts unpack, and its cache record
+connectors.lock the jars of spark_connectors, which are in downloads/
 downloads/      files from URLs, as DIGEST/NAME
 wheels/         sparkd's dependencies and spark_python_packages by platform, the latter's lock, the latchkeeper's dependency, and setuptools
 controller/     Ansible and the controller's other packages, for pip's --find-links

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import has_launcher
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import launcher, python_packages, spark_security
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors, launcher, python_packages, spark_security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import heap
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import key_values, sparkd_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text, written
@@ -16,6 +16,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.queues
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import SECRET_KEY as SECRET_KEY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret, is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_security import is_secure
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connectors import configured
 
 Variables = Mapping[str, Any]
 
@@ -281,7 +282,7 @@ def application_defaults(variables: Variables, event_logs_reachable: bool, machi
     if is_secure(variables):
         properties |= spark_security.application_properties(variables)
     properties |= python_packages.udf_properties(variables.get("spark_python_packages", ()))
-    return written(properties | given)
+    return dict(configured(written(properties | connectors.s3_properties(variables) | given), connectors.of_version(variables)))
 
 
 def warehouse_properties(variables: Variables) -> dict[str, str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 import urllib.parse
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -29,6 +29,7 @@ RESERVED = {
     **dict.fromkeys(("workers", "slaves"), "the inventory group spark_workers"),
     "daemon-secrets.opts": "spark_daemon_properties",
     **{name: source for service in catalogue.SPARK_SERVICES for name, source in service.conf_files.items()},
+    "connectors.lock": "spark_connectors",
     "operator.token": "sparkd_rest_key",
 }
 _FILE_NAME = re.compile(r"\w[\w.+@~-]*", re.ASCII)
@@ -42,6 +43,7 @@ class Jar:
     source: str = field(repr=False)
     checksum: artifacts.Checksum | None = None
     versions: tuple[str, ...] = ()
+    other_urls: tuple[str, ...] = field(default=(), repr=False)
 
     @property
     def is_url(self) -> bool:
@@ -69,6 +71,7 @@ class HostState:
     jars: Mapping[str, str] = field(default_factory=dict)  # The SHA-256 of each extra jar, by path.
     other_jars: Mapping[str, str] = field(default_factory=dict)  # The SHA-256 of regular files in jars/ named like an extra jar, by path.
     archives: tuple[str, ...] = ()  # The directories of the class data archives, including those of Spark versions that are no longer used.
+    never_main: tuple[str, ...] = ()  # The directories of the Spark versions that have only been extra versions.
 
 
 def loggers(given: Mapping[str, Any] | None) -> dict[str, str]:
@@ -100,7 +103,8 @@ def _jar(where: str, given: Any) -> Jar:
     path = urllib.parse.unquote(urllib.parse.urlsplit(source).path) if "://" in source else source
     name = str(entry.get("name") or path.rsplit("/", 1)[-1])
     if not (_FILE_NAME.fullmatch(name) and name.endswith(".jar")):
-        raise ValueError(f"{where}: {name!r} is not a jar's file name. Specify a file or URL, and set name: NAME.jar to rename it.")
+        fix = "Put Maven coordinates in spark_connectors" if ":" in name else "Specify a file or URL, and set name: NAME.jar to rename it"
+        raise ValueError(f"{where}: {name!r} is not a jar's file name. {fix}.")
     if "://" in source and not entry.get("checksum"):
         raise ValueError(f"{where}: the URL of {name} has no checksum. Write the entry as {{url: ..., checksum: 'sha256:...'}}.")
     try:
@@ -137,7 +141,22 @@ def jar_link(path: str) -> str:
     return f"{version_dir}/jars/{name}"
 
 
-def jar_entries(digests: Mapping[str, str], state: HostState) -> tuple[list[str], list[dict[str, Any]]]:
+def artifact(path: str) -> str:
+    """Return a jar's path or name without the version, and without the group that a connector's jar has."""
+    directory, slash, name = path.rpartition("/")
+    return directory + slash + re.sub(r"^[a-z][a-z0-9.-]*_(?=[A-Za-z])|(-\d+(\.[^_]*)?)?\.jar$", "", name)
+
+
+def kept_jars(wanted: Iterable[str], state: HostState, pruned: Collection[str]) -> list[str]:
+    """Return the installed jars that stay without an entry, because applications of a former spark_version may need them.
+
+    `pruned` are the directories of the Spark versions that keep no such jars.
+    """
+    replaced = set(map(artifact, wanted))
+    return [path for path in state.jars if path.rsplit("/", 2)[0] not in pruned and artifact(path) not in replaced]
+
+
+def jar_entries(digests: Mapping[str, str], state: HostState, pruned: Collection[str] = ()) -> tuple[list[str], list[dict[str, Any]]]:
     """Return the paths to upload and the entries for host_files, given each wanted jar's SHA-256 by path. Raises ValueError."""
     wanted = []
     for path, sha256 in digests.items():
@@ -149,7 +168,7 @@ def jar_entries(digests: Mapping[str, str], state: HostState) -> tuple[list[str]
                 f"spark_extra_jars: {link} already exists with different content. If the file was copied there by hand, delete it. "
                 "If it is part of Spark, remove the entry."
             )
-    stale = [path for path in state.jars if path not in wanted]
+    stale = sorted(state.jars.keys() - {*wanted, *kept_jars(digests, state, pruned)})
     entries = [{"path": item, "state": "absent"} for path in stale for item in (jar_link(path), path) if item not in state.other_jars]
     entries += [{"path": jar_link(path), "state": "link", "target": f"../{JAR_DIR}/{path.rsplit('/', 1)[-1]}"} for path in wanted]
     return [path for path in wanted if state.jars.get(path) != digests[path]], entries
@@ -166,7 +185,7 @@ def download(jar: Jar, cache: Path, bundle: str = "") -> tuple[Path, str]:
     with artifacts.cache_lock(path.parent, jar.name):
         if found := artifacts.sealed(path):
             return path, found[0]
-        artifacts.fetch_verified([jar.source], jar.checksum, path, bundle=bundle)
+        artifacts.fetch_verified([jar.source, *jar.other_urls], jar.checksum, path, bundle=bundle)
         sha256 = artifacts.digest_of(path)
         artifacts.seal(path, sha256, {})
     return path, sha256
@@ -213,6 +232,7 @@ def state_query(conf_dir: str, directories: Iterable[str], paths: Iterable[str],
         f"if [ -f {conf}/{MANIFEST} ]; then sed 's/^/conf /' {conf}/{MANIFEST}; fi; "
         f'for f in {conf}/{PUBLIC_DIR}/*; do if [ -f "$f" ]; then echo "public ${{f##*/}}"; fi; done; '
         f'for f in {shlex.quote(install_root)}/spark-*/{FIRST_JAR}; do if [ -f "$f" ]; then echo "archive ${{f%/*}}"; fi; done; '
+        f'for f in {shlex.quote(install_root)}/spark-*; do if [ ! -h "$f/conf" ]; then echo "extra $f"; fi; done; '
         f'for f in {" ".join(files)}; do if [ -f "$f" ] && [ ! -h "$f" ]; then echo "jar $(sha256sum <"$f" | cut -c-64) $f"; fi; done'
     )
 
@@ -231,6 +251,7 @@ def parse_state(output: str) -> HostState:
         conf_files=tuple(name for name in values("conf") if _FILE_NAME.fullmatch(name) and name not in RESERVED),
         public_files=tuple(values("public")),
         archives=tuple(values("archive")),
+        never_main=tuple(values("extra")),
         jars=extra,
         other_jars={path: sha256 for path, sha256 in digests.items() if path not in extra},
     )

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import hashlib
 import posixpath
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
+    connectors,
     quoting,
     spark_config,
     spark_extras,
@@ -24,6 +25,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.web_logins import created_account
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.claims import SPARK_UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import class_archive
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connectors import INSTALLED, configured
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import PLAYBOOK_USER, SHARED_USER
 from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import DISKS, SHARED
 
@@ -42,7 +44,12 @@ VOLATILE = (*unit_paths.TEMPORARY, "/run", "/var/run", "/dev/shm")  # noqa: S108
 
 
 def spark_files(
-    variables: Variables, render: Render, event_logs_reachable: bool, state: HostState | None = None, conf_files: Sequence[ConfFile] = ()
+    variables: Variables,
+    render: Render,
+    event_logs_reachable: bool,
+    state: HostState | None = None,
+    conf_files: Sequence[ConfFile] = (),
+    lock: connectors.Lock | None = None,
 ) -> list[Entry]:
     """Return all entries in the order of creation. Raises ValueError for an unsafe configuration."""
     version_dir, state = variables["_spark_version_dir"], state or HostState()
@@ -56,6 +63,7 @@ def spark_files(
         *daemon_files,
         *_configuration_files(variables, render, event_logs_reachable, state, conf_files),
         *_application_files(variables, render),
+        _optional(f"{variables['spark_conf_dir']}/{connectors.LOCK}", connectors.lock_text(lock) if lock else ""),
         _operator_token(variables),
         _link(f"{version_dir}/conf", variables["spark_conf_dir"]),
         *_commands(version_dir, render, heap(variables["spark_daemon_memory"])),
@@ -150,6 +158,10 @@ def _file(path: str, content: str, group: str, secret: bool = False) -> Entry:
 
 def _absent(path: str) -> Entry:
     return {"path": path, "state": "absent"}
+
+
+def _optional(path: str, content: str) -> Entry:
+    return {"path": path, "content": content} if content else _absent(path)
 
 
 def _is_shared(variables: Variables, directory: str) -> bool:
@@ -310,7 +322,23 @@ def _configuration_files(
         *(_absent(f"{conf_dir}/{name}") for name in state.conf_files if name not in contents),
         _file(f"{conf_dir}/{MANIFEST}", names, group) if names else _absent(f"{conf_dir}/{MANIFEST}"),
         *entries,
+        *_connector_files(variables, render, properties, "spark-defaults.conf" in copies),
     ]
+
+
+def _connector_files(variables: Variables, render: Render, properties: dict[str, str], secret: bool) -> Iterator[Entry]:
+    """Yield each Spark version's list of connectors, and its own spark-defaults.conf if spark_version has other connectors."""
+    for version, home in spark_extras.version_dirs(variables).items():
+        installed, path = connectors.of_version(variables, version), f"{home}/{spark_extras.JAR_DIR}/spark-defaults.conf"
+        if variables.get("spark_connectors"):
+            yield {"path": posixpath.dirname(path), "state": "directory"}
+        yield _optional(f"{home}/{INSTALLED}", "".join(f"{entry}\n" for entry in installed))
+        if installed == connectors.of_version(variables):
+            yield _absent(path)
+        else:
+            yield _file(
+                path, render("spark-defaults.conf.j2", properties=configured(properties, installed)), _secrets_group(variables), secret
+            )
 
 
 def _application_files(variables: Variables, render: Render) -> list[Entry]:

@@ -8,8 +8,14 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import runtimes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
+    connectors,
+    foreign,
+    launcher,
+    port_ranges,
+    security_switch,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults as preflight_defaults
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import foreign, launcher, port_ranges, security_switch
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths as preflight_paths
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.rules import listeners
@@ -118,6 +124,7 @@ def _profile(inventory: Inventory, host: str) -> dict[str, Any]:
         "units": ["spark-master.service", "spark-worker.service"] if spark else [],
         "extra_versions": [str(version) for version in get("spark_extra_versions") or []] if spark else [],
         "connect": host in inventory.members("spark_connect"),
+        "s3_event_logs": connectors.unsupported(inventory, host, "spark_history_dir") if host in inventory.members("spark_history") else "",
         "foreign": foreign.request(inventory, host),
         "security": security_switch.request(inventory, host),
         "launcher": launcher.request(inventory, host),

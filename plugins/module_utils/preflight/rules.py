@@ -15,9 +15,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils import catalog
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import addresses as preflight_addresses
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connect as preflight_connect
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults as preflight_defaults
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import history as preflight_history
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
+    connectors,
     launcher,
     meanings,
     port_ranges,
@@ -26,6 +25,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
     security_settings,
     single_sign_on,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults as preflight_defaults
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import history as preflight_history
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import lines as preflight_lines
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths as preflight_paths
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import settings as preflight_settings
@@ -58,6 +59,8 @@ OTHER_NAMES = {
 #: Some Windows editors write this mark at the start of a file.
 BYTE_ORDER_MARK = "\ufeff"
 
+MOVE_FILES = "move jars, configuration files and templates to a directory beside the inventory's, and refer to them as ../files/NAME."
+
 _HOST_PORT = re.compile(r"^(?P<host>[A-Za-z0-9_.-]+|\[[0-9A-Fa-f:.]+\]):(?P<port>[0-9]{1,5})$")
 _CHROOT = re.compile(r"^(/[^/\s,]+)+$")
 
@@ -82,6 +85,7 @@ def check(inventory: Inventory) -> list[Problem]:
         *preflight_history.check(inventory),
         *preflight_connect.check(inventory),
         *preflight_warehouse.check(inventory),
+        *connectors.check(inventory),
         *preflight_lines.check(inventory),
         *preflight_paths.check(inventory),
         *preflight_sources.check(inventory),
@@ -140,7 +144,10 @@ def _groups(inventory: Inventory) -> Iterator[Problem]:
     # Allow localhost without a group. Users list it in the inventory only to set the controller's connection variables.
     accepted = ignored | grouped | {"localhost", "127.0.0.1"}
     lost = [host for host in inventory.members("all") if host not in accepted]
-    if lost:
+    if any(re.search(r"[<>={}]", host) for host in lost):
+        problem = "Ansible has read the lines of a file in the inventory's directory as hosts."
+        yield Problem((), "inventory", show("", name_list(lost, 3)), problem, MOVE_FILES)
+    elif lost:
         yield Problem(
             tuple(lost),
             "groups",

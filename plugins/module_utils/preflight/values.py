@@ -39,6 +39,7 @@ CLUSTER_WIDE = (
     "spark_version",
     "spark_extra_versions",
     "spark_python_packages",
+    "spark_connectors",
     "spark_shuffle_service",
     "spark_shuffle_port",
     "spark_history_dir",

@@ -7,13 +7,15 @@ import hashlib
 import json
 import os
 import pwd
+import re
 import shlex
 import signal
 import stat
 import subprocess
+import sys
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import excerpt
@@ -50,6 +52,29 @@ file=$(mktemp "$directory/.spark-ha-verify.XXXXXX") || exit
 echo test > "$file"; status=$?
 rm -f "$file"; exit $status
 """
+#: A PySpark program that tests the S3 locations in its arguments, and prints the step that failed in each.
+S3 = f"""
+import sys, uuid, pyspark
+pyspark.SparkContext._ensure_initialized()
+apache = pyspark.SparkContext._jvm.org.apache
+conf = apache.spark.deploy.SparkHadoopUtil.get().newConfiguration(apache.spark.SparkConf())
+for key, value in (("retry.limit", "0"), ("attempts.maximum", "1"), ("connection.establish.timeout", "15000")):
+    conf.set("fs.s3a." + key, value)
+for url in sys.argv[1:]:
+    step, path = "list", apache.hadoop.fs.Path(url.rstrip("/") + "/.spark-ha-verify-" + uuid.uuid4().hex)
+    try:
+        (files := path.getFileSystem(conf)).exists(path)
+        step = "write to"
+        files.mkdirs(path.getParent())
+        (stream := files.create(path)).writeUTF(url)
+        stream.close()
+        step = "read from"
+        assert files.open(path).readUTF() == url
+        step = "delete from"
+        assert files.delete(path, False)
+    except Exception as error:
+        print("{MARKER}" + url, step, " ".join(str(getattr(error, "java_exception", error)).split()), sep="\\t")
+"""
 
 
 @dataclass(frozen=True)
@@ -68,6 +93,7 @@ class Request:
     connect_unit: str = ""
     connect_user: str = ""
     job_user: str = ""
+    s3_locations: Mapping[str, bool] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -133,6 +159,8 @@ class Verification:
         environment = self._environment(spark, unit, login=False)
         if environment is None:
             return self.found
+        if request.s3_locations:
+            return self._check_s3(spark, environment)
         service = self._session(spark, environment, PYTHON_VERSION)
         ordinary = account(ORDINARY_USER) or Account(ORDINARY_USER, 65534, 65534, (), "/")
         if private := _private_parent([service.spark_home, service.conf_dir, service.java, service.python]):
@@ -150,6 +178,18 @@ class Verification:
             self._check_directories(spark, "worker", request.worker_unit, directories)
         if request.connect_unit and warehouse:
             self._check_directories(account(request.connect_user or spark.name) or spark, "Connect server", request.connect_unit, warehouse)
+        return self.found
+
+    def _check_s3(self, spark: Account, environment: Mapping[str, str]) -> Findings:
+        home, locations = self.request.spark_home, self.request.s3_locations
+        variables = {"PYTHONPATH": _libraries(home), "PYSPARK_SUBMIT_ARGS": "--master local --deploy-mode client pyspark-shell"}
+        output, error = self._execute(spark, [sys.executable, "-B", "-c", S3, *locations], {**environment, **variables})
+        failures = [text.splitlines()[0].split("\t") for text in output.split(MARKER)[1:]]
+        for url, step, cause in [(", ".join(locations), "list", error)] if error else failures:
+            (self.found.problems if step == "list" or locations[url] else self.found.warnings).append(
+                f"Spark cannot {step} {url}: {self._quote(re.sub(r's3a://[^ ]+ ', '', cause))}. Check that the bucket exists, and check "
+                "spark_s3_endpoint, spark_s3_region, and the permissions of spark_s3_access_key or of the instance role."
+            )
         return self.found
 
     def _check_user(self, user: Account, spark: Account, service: Session) -> None:
@@ -192,8 +232,7 @@ class Verification:
         java = f"{environment['JAVA_HOME']}/bin/java" if environment.get("JAVA_HOME") else "java"
         java_output, java_error = self._execute(user, ["bash", "-c", 'exec "$0" -version 2>&1', java], environment)
         python = self.defaults.get("spark.pyspark.python") or environment.get("PYSPARK_PYTHON") or "python3"
-        libraries = [f"{home}/python", *map(str, Path(home, "python/lib").glob("py4j-*.zip")), environment.get("PYTHONPATH", "")]
-        search_path = ":".join(filter(None, libraries))
+        search_path = ":".join(filter(None, (_libraries(home), environment.get("PYTHONPATH"))))
         # Skip a Python that cannot be tested here: a relative path into an application's archive, or a path with a ${...} reference.
         if ("/" in python and not python.startswith("/")) or "${" in python:
             python_code = ""
@@ -319,6 +358,10 @@ def _private_parent(paths: Sequence[str]) -> str:
             if (info := parent.stat()).st_uid != 0 and not info.st_mode & stat.S_IXOTH:
                 return str(parent)
     return ""
+
+
+def _libraries(home: str) -> str:
+    return ":".join([f"{home}/python", *map(str, Path(home, "python/lib").glob("py4j-*.zip"))])
 
 
 def _resolve(path: str) -> str:

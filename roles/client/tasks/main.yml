@@ -29,6 +29,13 @@
         locks: true
       register: __client_python
 
+    - name: Read connectors.lock
+      when: cluster_option.spark_connectors | length > 0
+      ansible.builtin.slurp:
+        src: "{{ spark_conf_dir }}/connectors.lock"
+      register: __client_connectors
+      failed_when: false
+
     - name: Read the web CA
       when: cluster_option.cluster_secure
       certificate_authorities:

@@ -34,6 +34,13 @@ spark_port_range: 1000 # Number of ports in each range of a secure cluster. A wo
 spark_daemons: sparkd # Daemon implementation of masters and workers. A change stops the old daemons and starts the new ones.
 spark_version: 4.3.0 # Spark version. 4.3.0 and 3.5.9 are tested. Any other release needs spark_checksum.
 spark_python_packages: [] # Python packages for drivers, executors, shells and Connect servers, as requirements such as `pandas>=2.2,<3`.
+spark_connectors: [] # Connectors for all applications, with their dependencies.
+spark_maven_repositories: [central] # URLs of the repositories for spark_connectors, in the order of the search.
+spark_s3_endpoint: "" # URL of the S3 server for the connector s3. Leave it empty for Amazon S3.
+spark_s3_region: "" # Region of the S3 buckets. Servers other than Amazon's default to us-east-1.
+spark_s3_access_key: "" # Access key for the buckets of the cluster's S3 locations. If empty, jobs use their own keys or the instance role.
+spark_s3_secret_key: "" # Secret key that belongs to spark_s3_access_key.
+spark_s3_locations: [] # The cluster's S3 locations besides spark_warehouse_dir and spark_history_dir, as s3a://BUCKET/PATH.
 spark_extra_versions: [] # Additional Spark versions on the workers (sparkd only).
 # Run the external shuffle service on the worker hosts, and set spark.shuffle.service.enabled in spark-defaults.conf.
 spark_shuffle_service: false

@@ -148,6 +148,35 @@ argument_specs:
         type: list
         elements: str
         default: []
+      spark_connectors:
+        description: >-
+          Connectors for all applications, with their dependencies. An entry is s3, iceberg, delta, kafka, postgresql, or Maven coordinates
+          as GROUP:ARTIFACT:VERSION[:CLASSIFIER].
+        type: list
+        elements: str
+        default: []
+      spark_maven_repositories:
+        description: URLs of the repositories for spark_connectors, in the order of the search. The word central stands for Maven Central.
+        type: list
+        elements: str
+        default: [central]
+      spark_s3_endpoint:
+        description: URL of the S3 server for the connector s3. Leave it empty for Amazon S3.
+        default: ""
+      spark_s3_region:
+        description: Region of the S3 buckets. Servers other than Amazon's default to us-east-1.
+        default: ""
+      spark_s3_access_key:
+        description: Access key for the buckets of the cluster's S3 locations. If empty, jobs use their own keys or the instance role.
+        default: ""
+      spark_s3_secret_key:
+        description: Secret key that belongs to spark_s3_access_key.
+        default: ""
+      spark_s3_locations:
+        description: The cluster's S3 locations besides spark_warehouse_dir and spark_history_dir, as s3a://BUCKET/PATH.
+        type: list
+        elements: str
+        default: []
       spark_extra_versions:
         description: >-
           Additional Spark versions on the workers (sparkd only). An application runs only on workers that have its minor version.

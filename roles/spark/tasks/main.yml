@@ -46,8 +46,26 @@
   # spark-env.sh refers to the launcher that these tasks write.
   tags: [spark_install, spark_configure]
 
+- name: Install spark_connectors
+  ansible.builtin.include_tasks: {file: connectors.yml, apply: {tags: [spark_configure]}}
+  when: cluster_option.spark_connectors | length > 0
+  tags: [spark_configure]
+
 - name: Configure Spark
   ansible.builtin.import_tasks: configure.yml
+  tags: [spark_configure]
+
+# This also creates the event log directory, without which no history server or application starts.
+- name: Write, read and delete an object in each S3 location
+  become: true
+  host_verify:
+    user: "{{ spark_user }}"
+    spark_home: "{{ spark_home }}"
+    conf_dir: "{{ spark_conf_dir }}"
+    s3_locations: "{{ __spark_connectors.s3_locations }}"
+    record: /opt/spark-ha/s3-verification.json
+  when: __spark_connectors.s3_locations | default({}) | length > 0 and not ansible_check_mode
+  any_errors_fatal: true
   tags: [spark_configure]
 
 - name: Build the class data archives, which takes about a minute after a change of Java, Spark or the extra jars

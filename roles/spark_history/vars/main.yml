@@ -6,6 +6,7 @@ _spark_history_stamp: "/run/{{ _spark_history_name }}/started-with"
 _spark_history_options_file: "{{ spark_conf_dir }}/history.opts"
 _spark_history_watched: >-
   {{ [_spark_history_unit_file, _spark_history_options_file, spark_conf_dir ~ '/spark-env.sh', spark_home ~ '/RELEASE']
+     + ([spark_conf_dir ~ '/spark-defaults.conf'] if cluster_option.spark_connectors and not cluster_event_log_path else [])
      + ([cluster_host_key_store, cluster_web_trust_store] if cluster_option.cluster_secure else []) }}
 _spark_history_cleaner: >-
   {{ {'spark.history.fs.cleaner.enabled': true, 'spark.history.fs.cleaner.maxAge': spark_history_max_age} if spark_history_max_age

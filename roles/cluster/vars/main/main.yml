@@ -11,12 +11,12 @@ cluster_output_dir: "{{ '.' | realpath if (role_path ~ '/../../MANIFEST.json') i
 cluster_spark_line: "{{ (spark_version | string).split('.')[:2] | join('.') }}"
 # A minor version with `beside: true` is allowed only in spark_extra_versions, for applications that have not been upgraded yet.
 cluster_spark_lines:
-  "3.4": {java: [17], scala: "2.12", beside: true}
-  "3.5": {java: [17], scala: "2.12"}
-  "4.0": {java: [17, 21], scala: "2.13"}
-  "4.1": {java: [17, 21], scala: "2.13"}
-  "4.2": {java: [17, 21, 25], scala: "2.13"}
-  "4.3": {java: [17, 21, 25], scala: "2.13"}
+  "3.4": {java: [17], scala: "2.12", hadoop: 3.3.4, beside: true}
+  "3.5": {java: [17], scala: "2.12", hadoop: 3.3.4}
+  "4.0": {java: [17, 21], scala: "2.13", hadoop: 3.4.1}
+  "4.1": {java: [17, 21], scala: "2.13", hadoop: 3.4.2}
+  "4.2": {java: [17, 21, 25], scala: "2.13", hadoop: 3.5.0}
+  "4.3": {java: [17, 21, 25], scala: "2.13", hadoop: 3.5.0}
 cluster_scala_line: "{{ cluster_spark_lines[cluster_spark_line].scala }}"
 
 cluster_masters: "{{ groups['spark_masters'] | default([]) }}"

@@ -1,0 +1,125 @@
+"""Select the entries of spark_connectors for each Spark version, and compute the S3 properties. No I/O."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connectors import CONNECTORS
+
+Variables = Mapping[str, Any]
+
+#: The file in spark_conf_dir and in an offline bundle with the `Lock` as JSON.
+LOCK = "connectors.lock"
+#: For each Spark version, the list "connectors", the URL "central", and "jars", which maps a repository path to its SHA-256.
+Lock = dict[str, dict[str, Any]]
+#: Matches GROUP:ARTIFACT:VERSION with an optional classifier.
+_COORDINATES = re.compile(r"\w[\w.-]*(:\w[\w.+-]*){2,3}", re.ASCII)
+#: These patterns find the Scala version, the Hadoop version and the Spark minor version for which a jar was built.
+_BUILT_FOR = {
+    "Scala": r"_(2\.1\d)\b",
+    "Hadoop": r"hadoop-(?:aws|azure|azure-datalake|aliyun|gcp)[-:](\d+\.\d+\.\d+)",
+    "Spark": r"(?:spark-(?:[\w-]+-kafka-0-10|hadoop-cloud|avro|protobuf)_2\.1\d[-:]|iceberg-spark-runtime-|delta-spark_)([3-9]\.\d+)",
+}
+_S3A = "org.apache.hadoop.fs.s3a."
+
+
+def entries(given: Iterable[Any] | None) -> list[str]:
+    """Return the sorted entries of spark_connectors. Raises ValueError."""
+    found = sorted({text if ":" in text else text.lower() for entry in given or () if (text := str(entry).strip())})
+    for entry in found:
+        if entry not in CONNECTORS and (not _COORDINATES.fullmatch(entry) or re.search(r"(?i):(latest|release)\b|SNAPSHOT|\+$", entry)):
+            raise ValueError(f"{entry!r} is neither a connector's name nor the Maven coordinates of one release.")
+    return found
+
+
+def minor(version: str) -> str:
+    """Return the minor version of a Spark release, such as 4.1."""
+    return ".".join(version.split(".")[:2])
+
+
+def mismatch(name: str, version: str, lines: Mapping[str, Mapping[str, Any]]) -> str:
+    """Return why a jar's name or coordinates do not fit a Spark release, or an empty string. `lines` is cluster_spark_lines."""
+    actual = {**lines.get(minor(version), {}), "spark": minor(version)}
+    for subject, pattern in _BUILT_FOR.items():
+        if (match := re.search(pattern, name)) and match[1] != (has := actual.get(subject.lower(), match[1])):
+            return f"{name} is built for {subject} {match[1]}, but Spark {version} needs a build for {subject} {has}."
+    return ""
+
+
+def release(entry: str, version: str) -> str:
+    """Return an entry's coordinates with placeholders, or an empty string if it has no release for a Spark version."""
+
+    def numbers(text: str) -> list[int]:
+        return [int(number) for number in re.findall(r"\d+", text)]
+
+    releases = CONNECTORS[entry].releases if entry in CONNECTORS else {"": entry}
+    fitting = (first for first in releases if minor(first) in ("", minor(version)) and numbers(first) <= numbers(version))
+    return str(next(map(releases.get, fitting), ""))
+
+
+def of_version(variables: Variables, version: str = "") -> list[str]:
+    """Return the entries that a Spark version gets. The default is spark_version. Raises ValueError."""
+    if not (found := entries(variables.get("spark_connectors"))):
+        return []
+    version = version or str(variables["spark_version"])
+    return [entry for entry in found if release(entry, version) and not mismatch(entry, version, variables["cluster_spark_lines"])]
+
+
+def parse_lock(text: str | bytes) -> Lock:
+    """Parse a lock file. Raises ValueError."""
+    try:
+        lock: Lock = json.loads(text)
+        for part in lock.values():
+            entries(part["connectors"])
+            if not all(re.fullmatch(r"(\w[\w.+-]*/){3,}\w[\w.+-]*\.jar [0-9a-f]{64}", " ".join(jar)) for jar in part["jars"].items()):
+                raise ValueError
+    except (ValueError, TypeError, KeyError, AttributeError):
+        raise ValueError(f"{LOCK} is damaged. To resolve spark_connectors again, delete it from spark_conf_dir on the masters.") from None
+    return lock
+
+
+def lock_text(lock: Lock) -> str:
+    """Return the content of a lock file."""
+    return json.dumps(lock, indent=1, sort_keys=True) + "\n"
+
+
+def repository_urls(given: Iterable[str], central: str) -> list[str]:
+    """Return the URLs of spark_maven_repositories, in which "central" stands for Maven Central."""
+    return [central if url == "central" else url.rstrip("/") for url in given]
+
+
+def s3_locations(variables: Variables) -> dict[str, bool]:
+    """Return the URLs of the cluster's S3 locations, and whether the cluster must be able to write to each."""
+    given = ["s3a://" + re.sub(r"^s3[an]?://", "", str(entry).strip()) for entry in variables.get("spark_s3_locations") or ()]
+    own = [str(variables.get(name)).strip() for name in ("spark_history_dir", "spark_warehouse_dir")]
+    return dict.fromkeys(given, False) | {url: True for url in own if url.startswith("s3a://")}
+
+
+def s3_properties(variables: Variables, with_keys: bool = True) -> dict[str, Any]:
+    """Return the properties that the spark_s3_* variables set. They name no class that a driver without the connector would load."""
+    if "s3" not in entries(variables.get("spark_connectors")):
+        return {}
+    endpoint = str(variables["spark_s3_endpoint"] or "").strip().rstrip("/")
+    is_compatible = bool(endpoint) and ".amazonaws.com" not in endpoint
+    found = {
+        "committer.name": "magic",
+        # Each JVM expands these variables. A sparkd worker sets LOCAL_DIRS to directories that it removes with the application.
+        "buffer.dir": "${env.LOCAL_DIRS:-${env.SPARK_LOCAL_DIRS:-${java.io.tmpdir}}}",
+        "endpoint": endpoint,
+        "endpoint.region": variables["spark_s3_region"] or ("us-east-1" if is_compatible else ""),
+        "path.style.access": is_compatible,
+    }
+    if variables["spark_s3_access_key"]:
+        # This is Hadoop's default without the instance role. Hadoop 3.4 and later translate the last name for their AWS SDK.
+        static, environment = f"{_S3A}SimpleAWSCredentialsProvider", "com.amazonaws.auth.EnvironmentVariableCredentialsProvider"
+        found["aws.credentials.provider"] = [f"{_S3A}TemporaryAWSCredentialsProvider", static, environment]
+        for bucket in (url.split("/")[2] for url in s3_locations(variables) if with_keys):
+            found[f"bucket.{bucket}.aws.credentials.provider"] = static
+            found |= {
+                f"bucket.{bucket}.{kind}.key": Secret(str(variables[f"spark_s3_{kind}_key"]).strip()) for kind in ("access", "secret")
+            }
+    return {f"spark.hadoop.fs.s3a.{key}": value for key, value in found.items() if value}

@@ -1,0 +1,110 @@
+"""Preflight rules for connectors, extra jars and S3 locations. No I/O."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors, spark_extras
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connectors import CONNECTORS
+
+VARIABLE = "spark_connectors"
+S3_VARIABLES = tuple(f"spark_s3_{name}" for name in ("endpoint", "region", "access_key", "secret_key", "locations"))
+ADD_S3 = f"add s3 to {VARIABLE}, and write the location as s3a://BUCKET/PATH."
+_LISTS = (VARIABLE, "spark_extra_versions", "spark_s3_locations", "spark_maven_repositories")
+
+
+def check(inventory: Inventory) -> Iterator[Problem]:
+    """Yield the problems of the jars and of the S3 settings. Other rules report wrong types and values that differ between hosts."""
+    hosts = tuple(inventory.spark_hosts())
+    if not hosts or not all(isinstance(inventory.get(hosts[0], name), list) for name in _LISTS):
+        return
+    values = {**inventory.values[hosts[0]], "cluster_spark_lines": inventory.lines}
+    yield from _extra_jars(inventory, str(values.get("spark_version")))
+    try:
+        wanted = connectors.entries(values[VARIABLE])
+    except ValueError as error:
+        yield Problem(
+            hosts, VARIABLE, "", str(error), f"use {', '.join(CONNECTORS)} or GROUP:ARTIFACT:VERSION. Files go in spark_extra_jars."
+        )
+        return
+    urls = values["spark_maven_repositories"]
+    if wanted and not (urls and all(re.match("central$|https?://|file:///", str(url)) for url in urls)):
+        yield Problem(
+            hosts, "spark_maven_repositories", show("", urls), "The connectors need repository URLs.", "use https://HOST/PATH or central."
+        )
+    versions = [
+        str(values.get("spark_version")),
+        *map(str, values["spark_extra_versions"] if values.get("spark_daemons") == "sparkd" else ()),
+    ]
+    for entry in wanted:
+        if lacking := [version for version in versions if entry not in connectors.of_version(values, version)]:
+            problem, fix = connectors.mismatch(entry, lacking[0], inventory.lines), "add or use the coordinates for that Spark version."
+            if entry in CONNECTORS:
+                problem = f"This connector has no usable release for Spark {name_list(lacking)}."
+                works = [version for version in inventory.checksums if connectors.release(entry, version)]
+                fix = f"use Spark {name_list(list(CONNECTORS[entry].releases)).replace(' and ', ' or ')}, or a later patch release of these"
+                fix += f", for example spark_version: {works[0]}." if works else "."
+            is_needed = entry == "s3" and bool(connectors.s3_locations(values))
+            yield Problem(hosts, VARIABLE, entry, problem, fix, warning=lacking != versions and not is_needed)
+    yield from _s3(values, hosts) if "s3" in wanted else _without_s3(inventory, hosts)
+
+
+def unsupported(inventory: Inventory, host: str, variable: str) -> str:
+    """Return a variable's S3 location if nothing in the inventory can supply S3's classes. The jars may have been copied by hand."""
+    names = (VARIABLE, "spark_extra_jars", "spark_defaults", "spark_environment", "spark_environment_lines", "spark_history_properties")
+    text, location = str([inventory.get(host, name) for name in names]), str(inventory.get(host, variable))
+    is_supplied = re.search(r"(?i)'s3'|(aws|s3)[\w.-]*\.jar|hadoop-(aws|cloud)|classpath", text)
+    return location if re.match("s3[an]?:", location) and not is_supplied else ""
+
+
+def evaluate(needs: Mapping[str, Mapping[str, Any]], facts: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:
+    """Reject event logs on S3 if the history server's installed Spark cannot read them."""
+    for host, found in facts.items():
+        if needs[host].get("s3_event_logs") and found.get("spark_installed") and not found["spark_has_s3"]:
+            problem = "Spark has no S3 connector, so the history server and every application would fail."
+            yield Problem((host,), "spark_history_dir", show("", needs[host]["s3_event_logs"]), problem, ADD_S3)
+
+
+def _extra_jars(inventory: Inventory, main: str) -> Iterator[Problem]:
+    for value, hosts in inventory.by_value("spark_extra_jars", inventory.spark_hosts()):
+        with contextlib.suppress(ValueError, TypeError):  # The role spark reports invalid entries.
+            jars = spark_extras.jars(value)
+            for jar in jars:
+                found = [connectors.mismatch(jar.name, version, inventory.lines) for version in jar.versions or (main,)]
+                if "hadoop-aws" in jar.name and not any(re.search("bundle|aws-java-sdk", other.name) for other in jars):
+                    found.append("The jar also needs the AWS SDK, because spark_extra_jars resolves no dependencies.")
+                if any(found):
+                    fix = f"use {VARIABLE}, which selects the jars for each Spark version; or correct the entry or its versions."
+                    yield Problem(hosts, "spark_extra_jars", jar.name, " ".join(filter(None, found)), fix, warning=True)
+
+
+def _without_s3(inventory: Inventory, hosts: tuple[str, ...]) -> Iterator[Problem]:
+    for name in ("spark_history_dir", "spark_warehouse_dir"):
+        if value := unsupported(inventory, hosts[0], name):
+            yield Problem(hosts, name, show("", value), "Applications fail unless Spark has an S3 connector.", ADD_S3, warning=True)
+    if unused := [name for name in S3_VARIABLES if inventory.get(hosts[0], name) and name not in inventory.referenced]:
+        yield Problem(hosts, name_list(unused), "", "Only the connector s3 reads these settings.", f"add s3 to {VARIABLE}.", warning=True)
+
+
+def _s3(values: Mapping[str, Any], hosts: tuple[str, ...]) -> Iterator[Problem]:
+    locations = connectors.s3_locations(values)
+    given = [(name, str(values.get(name))) for name in ("spark_history_dir", "spark_warehouse_dir")]
+    for name, url in [*given, *(("spark_s3_locations", url) for url, is_own in locations.items() if not is_own)]:
+        if url.lower().startswith("s3") and not re.fullmatch(r"s3a://[\w.-]+" + ("/.+" if (name, url) in given else "(/.*)?"), url):
+            yield Problem(hosts, name, show("", url), "This is not an S3 location that Spark can use.", "write s3a://BUCKET/PATH.")
+    if not re.fullmatch(r"|(https?://)?[\w.:\[\]-]+(/[\w/.-]*)?", endpoint := str(values.get("spark_s3_endpoint") or "").strip()):
+        yield Problem(hosts, "spark_s3_endpoint", show("", endpoint), "This is not a server's address.", "write https://HOST[:PORT].")
+    missing = [name for name in ("spark_s3_access_key", "spark_s3_secret_key") if not values.get(name)]
+    if len(missing) == 1:
+        yield Problem(hosts, missing[0], "not set", "S3 needs both keys.", "set both keys, or neither to use the hosts' instance role.")
+    elif not missing and not locations:
+        problem = "The keys apply only to the buckets of the cluster's S3 locations, and the inventory names none."
+        yield Problem(hosts, "spark_s3_locations", "empty", problem, "list the locations, such as [s3a://BUCKET/PATH].")
+    if values.get("spark_separate_users") and (locations or missing):
+        shared = "whatever the hosts' instance role allows" if missing else f"the data in {name_list(list(locations))}"
+        fix = "keep private data in buckets that the cluster's credentials cannot access, and let jobs bring their own keys."
+        yield Problem(hosts, VARIABLE, "s3", f"Despite spark_separate_users, every user can read and delete {shared}.", fix, warning=True)
