@@ -145,7 +145,7 @@ molecule-all: tools-molecule ## Run all Molecule scenarios in sequence
 vm-test: ## Create the lab on a stock Debian in QEMU, or also deploy the cluster: make vm-test DEBIAN=13 FORM=full
 	@$(stage) "VM test" scripts/vm-test "$(DEBIAN)" "$(FORM)"
 
-integration_tools := tools-browser-faketime-haproxy-prometheus
+integration_tools := tools-browser-faketime-haproxy-prometheus-connectors
 # Runs the integration tests that the argument selects. Tests with short leases mostly wait, so more of them run at once.
 define integration_tests
 @$(stage) "Spark 3.5" scripts/spark-homes --download 3.5
@@ -179,8 +179,12 @@ slow: downloads $(integration_tools) ## Run the slow tests of Apache's daemons a
 # These files contain the tests that run on several Spark versions, and the tests that `make integration` skips.
 interop_tests = $(sort $(wildcard tests/integration/sparkd/test_spark_*.py) $(shell grep -rl mark.interop tests/integration --include='test_*.py'))
 .PHONY: interop
-interop: tools-check-java-browser-haproxy ## Run applications of all tested Spark versions on sparkd: make interop INTEROP='-k shell'
+interop: tools-check-java-browser-haproxy-connectors ## Run applications of all tested Spark versions on sparkd: make interop INTEROP='-k shell'
 	@$(stage) "Interoperability-" scripts/spark-homes pytest $(INTEROP) $(interop_tests)
+
+.PHONY: connectors
+connectors: tools-check-java-connectors ## Test S3, Iceberg, Delta Lake, Kafka and PostgreSQL on a new secure lab (needs root and micromamba)
+	@$(stage) "Connectors-" pytest -v $(slowest) tests/connectors
 
 .PHONY: differential
 differential: tools-check-java ## Compare Apache's Master with sparkd's core on 1,000 random event sequences (about 6 minutes)

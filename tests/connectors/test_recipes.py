@@ -1,0 +1,234 @@
+"""The recipes of docs/data.md on a secure lab with separate users. The servers listen on this machine's address in the lab's network."""
+
+import contextlib
+import json
+import os
+import re
+import secrets
+import shutil
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import data_servers
+import pytest
+from data_servers import NO_METADATA, ROOT, block, spark_home
+
+from sparkd.client import rest
+
+pytestmark = pytest.mark.timeout(3600)
+HERE, SHARED, GATEWAY = Path(__file__).parent, ROOT / ".lab/lab/shared/data", "192.168.88.1"
+VERSION, EXTRA_VERSION = "4.1.4", "4.3.0"
+QUICK = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
+SMALL = ["--executor-memory", "900m", "--executor-cores", "1", "--total-executor-cores", "1", "--conf", "spark.sql.shuffle.partitions=1"]
+#: Only a class of the package can compute this result.
+PACKAGE = "commons-validator:commons-validator:1.9.0"
+NEEDS_PACKAGE = "SELECT id FROM range(10) WHERE reflect('org.apache.commons.validator.GenericValidator', 'isInt', string(id)) = 'true'"
+
+
+def run(*command, cwd=ROOT, **options):
+    done = subprocess.run(list(map(str, command)), cwd=cwd, capture_output=True, text=True, **options)
+    assert done.returncode == 0, done.stdout[-6000:] + done.stderr[-6000:]
+    print(done.stderr[-2000:])
+    return done.stdout
+
+
+def until(condition):
+    for _ in range(300):
+        if found := condition():
+            return found
+        time.sleep(1)
+    pytest.fail("the wait timed out")
+
+
+def container(address):
+    return "spark" + re.search(r"192\.168\.88\.(\d+)", str(address))[1]
+
+
+class Lab:
+    def __init__(self, directory, stack):
+        self.directory, self.password, self.project = directory, secrets.token_hex(), directory / "project"
+        shutil.copytree(HERE / "project", self.project)
+        self.s3 = stack.enter_context(data_servers.seaweedfs(directory, GATEWAY))
+        tables = ["CREATE TABLE orders AS SELECT id, id % 5 AS day FROM generate_series(0, 99999) id", "CREATE DATABASE iceberg"]
+        self.database = stack.enter_context(data_servers.postgresql(directory / "postgresql.log", GATEWAY, self.password, tables))
+        variables = data_servers.recipes(
+            ["S3", "Iceberg", "Delta Lake", "PostgreSQL and Kafka"], self.s3, {"db.example.com": self.database}
+        )
+        variables |= {"cluster_secure": True, "spark_separate_users": True, "vault_catalog_password": self.password}
+        variables["spark_web_users"] = {name: {"role": "submitter"} for name in ("ada", "bob")}
+        variables |= {"spark_extra_versions": [EXTRA_VERSION], "spark_python_packages": [], "spark_history_memory": "768m"}
+        variables |= {"spark_session_timeout_ms": 6000, "spark_silence_timeout_s": 15, "zookeeper_sync_limit": 20}
+        variables |= {"spark_worker_memory": "5g", "spark_environment": NO_METADATA | {"JAVA_TOOL_OPTIONS": QUICK}}
+        (directory / "variables.json").write_text(json.dumps(variables))
+        self.play("site.yml")
+        self.play("playbooks/client.yml", "-e", f"client_name=ada client_dir={directory}/ada")
+        self.play("playbooks/client.yml", "-e", f"client_name=bob client_dir={directory}/bob")
+        environ = json.loads(self.shell(sys.executable, "-c", "import json, os; print(json.dumps(dict(os.environ)))"))
+        self.client = rest.connect("", environ)
+
+    def play(self, *arguments, cwd=ROOT):
+        return run("ansible-playbook", "-i", ROOT / "inventory/lab", "-e", f"@{self.directory}/variables.json", *arguments, cwd=cwd)
+
+    def shell(self, *command, bundle="ada", scripts=("env.sh",), **environ):
+        script = "".join(f". {self.directory}/{bundle}/{name} && " for name in scripts) + 'exec "$@"'
+        environ = os.environ | NO_METADATA | {"JAVA_TOOL_OPTIONS": QUICK} | environ
+        return run("bash", "-c", script, "bash", *command, cwd=self.project, env=environ)
+
+    def submit(self, *arguments, bundle="ada"):
+        return self.shell("sparkd", "submit", *SMALL, "--working-dir", ".", *arguments, bundle=bundle).strip()
+
+    def get(self, path, bundle="ada"):
+        script = 'curl -sS --cacert "$SPARKD_CA_FILE" -H "Authorization: Bearer $(cat "$SPARKD_TOKEN_FILE")" "$0"'
+        return self.shell("sh", "-c", script, f"https://{self.client.leader()[0]}:8080{path}", bundle=bundle)
+
+    def succeeded(self, driver):
+        until(lambda: self.client.driver(driver)["ended_ms"])
+        assert self.client.driver(driver)["state"] == "FINISHED", self.shell("sparkd", "status", driver)
+        return self.shell("sparkd", "logs", driver)
+
+    def wait_for_workers(self):
+        until(lambda: sum(worker["state"] == "ALIVE" for worker in self.client.workers()) == 2)
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory):
+    with contextlib.ExitStack() as stack:
+        if os.environ.get("KEEP_LAB"):
+            stack.callback(run, "podman", "kill", "spark82", "spark83", "spark84")
+        else:
+            assert not SHARED.exists(), "these tests need a new lab: run make down"
+            stack.callback(run, "make", "down")
+        run("make", "lab")
+        yield Lab(tmp_path_factory.mktemp("lab"), stack)
+
+
+@pytest.fixture(scope="module")
+def jar(lab):
+    run("javac", "-proc:none", "-cp", f"{spark_home(VERSION)}/jars/*", "-d", ".", HERE / "Query.java", cwd=lab.directory)
+    run("jar", "cf", SHARED / "query.jar", "Query.class", cwd=lab.directory)
+    return "/srv/shared/data/query.jar"
+
+
+def test_a_second_run_needs_no_repository_and_changes_nothing(lab):
+    output = lab.play("site.yml", "-e", "spark_maven_repositories=file:///nonexistent")
+    assert re.findall(r"changed=(\d+)", output) == ["0"] * 3, output
+
+
+def test_an_export_with_private_keys_survives_a_leader_kill_and_a_power_cut(lab):
+    (signals := SHARED / secrets.token_hex()).mkdir()
+    signals.chmod(0o777)
+    keys = block("S3", "properties", zip(("ACCESS_KEY", "SECRET_KEY"), lab.s3.keys["ada"], strict=True))
+    (lab.directory / "keys").write_text(f"{keys}spark.db.password {lab.password}\n")
+    options = ["--load-spark-defaults", "--properties-file", lab.directory / "keys", "--total-executor-cores", 2, "--py", "export.py", "--"]
+    driver = lab.submit(*options, f"jdbc:postgresql://{lab.database}/postgres", "s3a://private/orders", f"/srv/shared/data/{signals.name}")
+    until(lambda: (signals / "waiting").exists() or lab.client.driver(driver)["ended_ms"])
+    assert (signals / "waiting").exists(), lab.succeeded(driver)
+
+    secret, leader = lab.s3.keys["ada"][1], lab.client.leader()
+    search = "grep -rlsF -f - /var/lib/spark /var/log /run /tmp /etc/spark /proc/[0-9]*/cmdline /proc/[0-9]*/environ; true"
+    (host,) = {"spark83", "spark84"} - {driver_host := container(lab.client.driver(driver)["worker_address"])}
+    for user, finds in {"root": True, "spark-bob": False}.items():
+        assert bool(run("podman", "exec", "-i", driver_host, "runuser", "-u", user, "--", "sh", "-c", search, input=secret)) == finds
+    assert secret not in lab.shell("sh", "-c", f"sparkd status --json {driver}; sparkd list --json", bundle="bob")
+
+    run("podman", "exec", container(leader), "systemctl", "kill", "-s", "KILL", "--kill-who=main", "spark-master")
+    until(lambda: lab.client.leader() != leader)
+    run("podman", "kill", host)
+    try:
+        (signals / "continue").touch()
+        application = lab.succeeded(driver).split()[-1]
+    finally:
+        run("podman", "start", host)
+    lab.wait_for_workers()
+    assert lab.s3.column("private/orders") == list(range(100_000))
+    assert {path.split("/")[2] for path in lab.s3.objects("private/orders")} == {"_SUCCESS", *(f"day={day}" for day in range(5))}
+    (events,) = (lab.s3.read(path) for path in lab.s3.objects("logs/spark") if application in path)
+    assert "ExecutorLostFailure" in events
+    assert [text for text in (*lab.s3.keys["ada"], *lab.s3.keys["cluster"], lab.password) if text in events] == []
+    until(lambda: "SUCCEEDED" in lab.get(f"/history-server/api/v1/applications/{application}/jobs"))
+
+
+def test_both_table_formats_work_with_a_bundle_of_release_0_3_0(lab):
+    (old := lab.directory / "0.3.0").mkdir()
+    run("sh", "-c", f"git archive c0fee45f | tar -x -C {old}")
+    lab.play("playbooks/client.yml", "-e", f"client_name=ada client_dir={lab.directory}/old", cwd=old)
+    assert not (lab.directory / "old/connectors.sh").exists()
+    options = ["--conf", "spark.sql.extensions=com.example.Own", "--conf", "spark.databricks.delta.snapshotPartitions=1"]
+    found = json.loads(lab.submit("--follow", *options, "--py", "tables.py", bundle="old"))
+    assert found["iceberg"] == found["delta"] == sorted([1, *range(0, 1000, 2)])
+    assert [name.split(".")[1] for name in found["extensions"]] == ["example", "delta", "apache"]
+
+
+def test_a_driver_on_the_laptop_gets_the_connectors_only_from_the_bundles_script(lab):
+    command = [spark_home(VERSION) / "bin/spark-submit", *SMALL, "--conf", f"spark.driver.host={GATEWAY}"]
+    keys = dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), lab.s3.keys["ada"], strict=True))
+    lab.shell(*command, "query.py", "SELECT id FROM range(10)", "s3a://private/client", scripts=("env.sh", "connectors.sh"), **keys)
+    assert lab.s3.column("private/client") == list(range(10))
+    lab.shell(*command, "--master", "local", "query.py", "SELECT id FROM range(10)", lab.directory / "plain")
+    assert (lab.directory / "plain/_SUCCESS").exists()
+
+
+@pytest.mark.parametrize("mode", ["client", "cluster"])
+def test_an_extra_spark_version_gets_s3_but_not_the_table_formats(lab, jar, mode):
+    home, output = f"/opt/spark/spark-{EXTRA_VERSION}", f"lake/data/extra-{mode}"
+    command = ["env", f"SPARK_HOME={home}", "SPARK_CONF_DIR=/etc/spark", f"{home}/bin/spark-submit", "--deploy-mode", mode, *SMALL]
+    if mode == "cluster":  # This file names the classes of all connectors.
+        command += ["--properties-file", "/etc/spark/spark-defaults.conf", "--conf", "spark.standalone.submit.waitAppCompletion=true"]
+        command += ["--conf", "spark.master.rest.enabled=false"]
+    command += ["--class", "Query", jar, "SELECT version() AS id, current_database() AS name", f"s3a://{output}"]
+    run("podman", "exec", "-w", "/tmp", "spark84", "runuser", "-u", "spark-ada", "--", *command)
+    assert [text.split()[0] for text in lab.s3.column(output)] == [EXTRA_VERSION]
+
+
+@pytest.mark.parametrize(("user", "kind"), [("ada", "python"), ("bob", "jar")])
+def test_separate_users_download_packages(lab, jar, user, kind):
+    shutil.copy("/etc/ssl/certs/java/cacerts", SHARED)  # The hosts need this machine's CAs behind a proxy that inspects TLS.
+    options = [
+        "--follow",
+        "--packages",
+        PACKAGE,
+        "--conf",
+        "spark.driver.extraJavaOptions=-Djavax.net.ssl.trustStore=/srv/shared/data/cacerts",
+    ]
+    options += ["--py", "query.py"] if kind == "python" else ["--jar", f"local:{jar}", "--class", "Query"]
+    lab.submit(*options, "--", NEEDS_PACKAGE, f"s3a://lake/data/{kind}", bundle=user)
+    assert lab.s3.column(f"lake/data/{kind}") == list(range(10))
+
+
+def test_a_supervised_stream_stores_each_message_once_through_a_power_cut_and_a_frozen_worker(lab):
+    def rows():
+        versions = sorted(path for path in lab.s3.objects("lake/iceberg/shop/events/metadata") if path.endswith(".json"))
+        snapshots = json.loads(lab.s3.read(versions[-1]))["snapshots"] if versions else []
+        return max((int(snapshot["summary"]["total-records"]) for snapshot in snapshots), default=0)
+
+    def progress():
+        for _ in range(3):
+            until(lambda before=rows(): rows() > before)  # noqa: B008
+
+    freeze = ["systemctl", "kill", "--kill-who=main", "spark-worker", "-s"]
+    with data_servers.kafka(lab.directory, GATEWAY, next(spark_home(VERSION).glob("jars/ivy-*"))) as (broker, produce):
+        start = "from pyspark.sql import SparkSession\nspark = SparkSession.builder.getOrCreate()\n"
+        (lab.project / "stream.py").write_text(start + block("PostgreSQL and Kafka", "python", {"kafka.example.com:9092": broker}))
+        producer = subprocess.Popen(produce, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        try:
+            options = ["--supervise", "--exclusive", "events", "--replace", "--conf", "spark.eventLog.rolling.enabled=true"]
+            driver = lab.submit(*options, "--py", "stream.py")
+            progress()
+            for fault, repair in ((["kill"], ["start"]), (["exec", *freeze, "STOP"], ["exec", *freeze, "CONT"])):
+                host = container(lab.client.driver(driver)["worker_address"])
+                run("podman", fault[0], host, *fault[1:])
+                try:
+                    until(lambda host=host: container(lab.client.driver(driver)["worker_address"] or f"192.168.88.{host[5:]}") != host)
+                    progress()
+                finally:
+                    run("podman", repair[0], host, *repair[1:])
+                lab.wait_for_workers()
+        finally:
+            count = int(producer.communicate("stop")[0].split()[-1])
+        until(lambda: rows() >= count)
+        lab.client.kill(driver)
+    lab.submit("--follow", "--py", "query.py", "--", "SELECT int(value) AS id FROM lake.shop.events", "s3a://lake/data/events")
+    print(f"{count} messages")
+    assert lab.s3.column("lake/data/events") == list(range(count))

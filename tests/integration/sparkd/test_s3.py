@@ -1,0 +1,90 @@
+"""The S3 recipe of docs/data.md, installed by the role's tasks into a temporary directory, with a real S3 server."""
+
+import getpass
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from data_servers import NO_METADATA, ROOT, block, recipes, seaweedfs, spark_home
+from test_local_paths import OPTIONS
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors
+from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.probe import Request, Verification
+from sparkd.config import files
+from sparkd.up import LocalCluster
+
+PLAY = """
+- hosts: all
+  gather_facts: false
+  tasks:
+    - import_role: {name: spark, tasks_from: connectors, rolespec_validate: false}
+    - dump_spark_files: {dest: "{{ spark_install_root }}/files.json"}
+"""
+
+
+def install(root, variables):
+    """Install the connectors beside links to a Spark's files, write the configuration, and return the new Spark home."""
+    home = root / f"spark-{variables['spark_version']}"
+    subprocess.run(["cp", "-rs", spark_home(variables["spark_version"]), home], check=True)
+    variables = variables | {"spark_install_root": str(root), "spark_conf_dir": f"{root}/conf", "spark_daemons": "apache"}
+    variables |= {"ansible_connection": "local", "ansible_become": False, "ansible_python_interpreter": sys.executable}
+    groups = {name: {"hosts": {"localhost": variables}} for name in ("spark_masters", "spark_history", "zookeeper")}
+    (root / "hosts.json").write_text(json.dumps(groups))
+    (root / "play.yml").write_text(PLAY)
+    environ = {**os.environ, "ANSIBLE_ACTION_PLUGINS": f"{ROOT}/tests/plays/action_plugins:{ROOT}/plugins/action"}
+    command = [
+        "ansible-playbook",
+        "-i",
+        root / "hosts.json",
+        "-e",
+        f"cluster_templates={ROOT}/templates cluster_java_home=/unused",
+        root / "play.yml",
+    ]
+    subprocess.run(command, cwd=ROOT, env=environ, check=True)
+    entries = json.loads((root / "files.json").read_text())
+    (root / "conf").mkdir()
+    for path in (root / "conf/spark-defaults.conf", home / "extra-jars/connectors"):
+        path.write_text(entries[str(path)].get("content") or entries[str(path)]["secret_content"])
+    (root / "conf/spark-env.sh").write_text(f"AWS_EC2_METADATA_DISABLED=true JAVA_TOOL_OPTIONS='{os.environ['JAVA_TOOL_OPTIONS']}'\n")
+    return home
+
+
+@pytest.mark.parametrize("version", ["4.3.0", pytest.param("3.5.10", marks=pytest.mark.interop)])
+def test_a_job_without_any_s3_settings_uses_the_clusters_buckets_and_its_own(tmp_path, version, orphans):
+    from pyarrow.parquet import read_table
+
+    with seaweedfs(tmp_path) as s3:
+        variables = recipes(["S3"], s3) | {"spark_version": version}
+        home = install(tmp_path, variables)
+        locations = connectors.s3_locations(variables) | {"s3a://private/x": True}
+        found = Verification(Request(getpass.getuser(), str(home), f"{tmp_path}/conf", s3_locations=locations)).run()
+        assert [text.partition(": ")[0] for text in found.problems + found.warnings] == ["Spark cannot list s3a://private/x"]
+        assert "No AWS Credentials" in found.problems[0]
+        assert s3.objects("lake") == s3.objects("logs") == []
+
+        s3.write("lake/data/job.py", Path(__file__).with_name("s3_job.py").read_text())
+        (tmp_path / "keys").write_text(block("S3", "properties", zip(("ACCESS_KEY", "SECRET_KEY"), s3.keys["ada"], strict=True)))
+        defaults = files.properties((tmp_path / "conf/spark-defaults.conf").read_text())
+        del defaults["spark.master"]
+        environ = {**os.environ, **NO_METADATA, "SPARK_HOME": str(home)}
+        with LocalCluster(
+            tmp_path / "cluster", masters=1, workers=1, cores=3, recovery="none", environ=environ, properties=defaults
+        ) as cluster:
+            command = [sys.executable, "-m", "sparkd.cli", "submit", "--masters", "{}:{}".format(*cluster.rest[0]), "--follow", *OPTIONS]
+            command += ["--properties-file", tmp_path / "keys", "--py", "s3a://lake/data/job.py", "--", tmp_path / "local"]
+            done = subprocess.run(command, capture_output=True, text=True, timeout=600)
+        assert done.returncode == 0, done.stderr[-6000:]
+
+        assert s3.column("lake/warehouse/numbers") == list(range(1000))
+        assert json.loads(s3.read("lake/warehouse/numbers/_SUCCESS"))["committer"] == "magic"
+        errors = json.loads(done.stdout)
+        assert "does not support dynamicPartitionOverwrite" in errors.pop("s3a://private/updated")
+        assert not errors
+        assert s3.column("private/updated") == sorted(read_table(tmp_path / "local")["id"].to_pylist()) == sorted([1, *range(0, 1000, 2)])
+        assert "/s3ablock-" in s3.read("lake/data/buffers/part-00000")[-1000:]
+        (events,) = map(s3.read, s3.objects("logs/spark"))
+        assert "SparkListenerApplicationEnd" in events
+        assert [key for pair in s3.keys.values() for key in pair if key in events + done.stderr] == []

@@ -1,0 +1,93 @@
+"""Resolves connectors with Spark's Ivy from a repository on loopback that requires a login."""
+
+import functools
+import http.server
+import shutil
+import tarfile
+import threading
+import zipfile
+from collections import defaultdict
+
+import pytest
+from data_servers import spark_home
+
+from ansible_collections.spark_ha.standalone.plugins.action.bundle_write import Contents
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import maven, spark_extras
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.bundle_writer import BundleWriter
+
+#: The class and the dependencies of each module in version 1. Spark has the classes Guava and Json.
+MODULES = {
+    "com.shop:app": ("App", "com.shop:lib com.google:guava org.other:json org.renamed:copy org.apache.spark:spark-core_2.13"),
+    "com.shop:lib": ("Lib", ""),
+    "com.google:guava": ("Guava", "com.google:only-for-guava"),
+    "com.google:only-for-guava": ("Helper", ""),
+    "org.other:json": ("OtherJson", ""),
+    "org.renamed:copy": ("Json", ""),
+}
+
+
+def write_jar(path, name):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with zipfile.ZipFile(path, "w") as jar:
+        jar.writestr(f"{name}.class", "")
+
+
+class Repository(http.server.SimpleHTTPRequestHandler):
+    def do_GET(self):
+        return super().do_GET() if self.headers["Authorization"] == "Basic YWRhOmhpZGRlbg==" else self.send_error(401)
+
+
+@pytest.fixture
+def variables(tmp_path):
+    def named(module):
+        return "<groupId>{}</groupId><artifactId>{}</artifactId><version>1</version>".format(*module.split(":"))
+
+    for module, (name, needs) in MODULES.items():
+        group, artifact = module.split(":")
+        write_jar(jar := tmp_path / f"maven/{group.replace('.', '/')}/{artifact}/1/{artifact}-1.jar", name)
+        rows = "".join(f"<dependency>{named(other)}</dependency>" for other in needs.split())
+        jar.with_suffix(".pom").write_text(f"<project>{named(module)}<dependencies>{rows}</dependencies></project>")
+    for name in ("guava-33.0-jre", "json-1.8", "spark-core_2.13-4.3.0", "scala-library-2.13.1", "zookeeper-3.9"):
+        write_jar(tmp_path / f"jars/{name}.jar", name.split("-")[0].title())
+    shutil.copy(next(spark_home("4.3.0").glob("jars/ivy-*")), tmp_path / "jars")
+    with tarfile.open(tmp_path / "spark-4.3.0.tar", "w") as spark:
+        spark.add(tmp_path / "jars", "jars")
+        spark.addfile(tarfile.TarInfo("python/lib/py4j-1-src.zip"))
+    with http.server.HTTPServer(("127.0.0.1", 0), functools.partial(Repository, directory=tmp_path)) as server:
+        threading.Thread(target=server.serve_forever).start()
+        urls = [f"{tmp_path.as_uri()}/empty", f"http://ada:hidden@127.0.0.1:{server.server_port}/maven/"]
+        given = {"spark_connectors": ["com.shop:app:1"], "spark_version": "4.3.0", "spark_maven_repositories": urls}
+        yield defaultdict(dict, given, cluster_cache_dir=tmp_path)
+        server.shutdown()
+
+
+def installed(variables, lock, cache, bundle=""):
+    return [spark_extras.download(jar, cache, bundle)[0].name for jar in maven.jars(lock, variables["spark_maven_repositories"])]
+
+
+def test_a_bundle_and_another_controller_get_the_same_jars_without_those_of_spark(variables, tmp_path, monkeypatch):
+    writer = BundleWriter(tmp_path / "bundle")
+    Contents(writer, tmp_path)._add_spark_host(variables, "4.3.0")
+    writer.finish()
+    monkeypatch.delattr(maven, "resolve")
+    lock = maven.locked(variables, {}, str(writer.directory))
+    assert "hidden" not in str(lock)
+    assert maven.locked(variables, lock) == lock
+    expected = ["com.shop_app-1.jar", "com.shop_lib-1.jar", "org.other_json-1.jar"]
+    assert installed(variables, lock, tmp_path / "second") == expected
+    write_jar(tmp_path / "maven/com/shop/lib/1/lib-1.jar", "Replaced")
+    assert installed(variables, lock, tmp_path / "offline", str(writer.directory)) == expected
+    with pytest.raises(ArtifactError, match="Bad checksum"):
+        installed(variables, lock, tmp_path / "third")
+    with pytest.raises(ArtifactError, match="does not contain the connectors kafka"):
+        maven.locked(variables | {"spark_connectors": ["kafka"]}, lock, str(writer.directory))
+
+
+def test_errors_name_the_module_or_the_rejected_login(variables, tmp_path):
+    with pytest.raises(ArtifactError, match=r"com\.shop.typo.1: not found") as missing:
+        maven.locked(variables | {"spark_connectors": ["com.shop:typo:1"]}, {})
+    urls = [variables["spark_maven_repositories"][1].replace("ada", "bob"), f"{tmp_path.as_uri()}/maven"]
+    with pytest.raises(ArtifactError, match="HTTP 401") as rejected:
+        maven.locked(variables | {"spark_maven_repositories": urls}, {})
+    assert "hidden" not in f"{missing.value} {rejected.value}"
