@@ -24,6 +24,7 @@ class Connector:
     releases: Mapping[str, str]
     classes: Mapping[str, str] = field(default_factory=dict)
     settings: tuple[str, ...] = ()
+    catalogs: tuple[str, ...] = ()  # The packages of the catalog classes that users configure.
 
 
 CONNECTORS = {
@@ -43,6 +44,7 @@ CONNECTORS = {
         dict.fromkeys(("3.5.0", "4.0.0", "4.1.0"), "org.apache.iceberg:iceberg-spark-runtime-{minor}_{scala}:1.12.0"),
         {EXTENSIONS: "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions"},
         ("spark.sql.catalog.", "spark.sql.defaultCatalog", "spark.sql.iceberg."),
+        ("org.apache.iceberg.",),
     ),
     "delta": Connector(
         {"3.5.3": "io.delta:delta-spark_{scala}:3.3.3"}
@@ -65,7 +67,7 @@ def configured(given: Mapping[str, str], installed: Collection[str], defaults: M
     `defaults` holds the host's spark-defaults.conf.
     """
     rows = _rows(installed)
-    prefixes = tuple(prefix for row in rows for prefix in row.settings)
+    prefixes = tuple(prefix for row in rows for prefix in (*row.settings, *row.classes))
     found = {key: value for key, value in _without_missing(defaults or {}, installed).items() if key.startswith(prefixes)}
     found |= _without_missing(given, installed)
     for row in rows:
@@ -82,6 +84,11 @@ def _without_missing(properties: Mapping[str, str], installed: Collection[str]) 
         for key, name in row.classes.items():
             if rest := [item for item in _items(found.pop(key, "")) if item != name]:
                 found[key] = ",".join(rest)
+        # Every query loads these two catalogs. Other catalogs are loaded only when a query names them.
+        if found.get(f"spark.sql.catalog.{found.get('spark.sql.defaultCatalog')}", "").startswith(row.catalogs):
+            del found["spark.sql.defaultCatalog"]
+        if found.get("spark.sql.catalog.spark_catalog", "").startswith(row.catalogs):
+            del found["spark.sql.catalog.spark_catalog"]
     return found
 
 

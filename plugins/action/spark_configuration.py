@@ -41,7 +41,8 @@ class ActionModule(HostAction):
         variables = self.variables
         self.mark_encrypted(*MAY_BE_ENCRYPTED)
         jars = spark_extras.jar_paths(spark_extras.jars(variables["spark_extra_jars"]), variables)
-        lock = variables["__spark_connectors"]["lock"] if variables["spark_connectors"] else {}
+        is_forecast = self._task.check_mode and "__spark_connectors" not in self.task_vars  # Preflight predicts restarts without jars.
+        lock = variables["__spark_connectors"]["lock"] if variables["spark_connectors"] and not is_forecast else {}
         own = set(map(spark_extras.artifact, jars))  # An extra jar replaces a connector's jar of the same library.
         locked = spark_extras.jar_paths(list(maven.jars(lock, variables["spark_maven_repositories"])), variables) if lock else {}
         jars |= {path: jar for path, jar in locked.items() if spark_extras.artifact(path) not in own}

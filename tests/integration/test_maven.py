@@ -23,6 +23,7 @@ MODULES = {
     "com.google:guava": ("Guava", "com.google:only-for-guava"),
     "com.google:only-for-guava": ("Helper", ""),
     "org.other:json": ("OtherJson", ""),
+    "org.postgresql:postgresql": ("Driver", ""),
     "org.renamed:copy": ("Json", ""),
 }
 
@@ -57,7 +58,11 @@ def variables(tmp_path):
     with http.server.HTTPServer(("127.0.0.1", 0), functools.partial(Repository, directory=tmp_path)) as server:
         threading.Thread(target=server.serve_forever).start()
         urls = [f"{tmp_path.as_uri()}/empty", f"http://ada:hidden@127.0.0.1:{server.server_port}/maven/"]
-        given = {"spark_connectors": ["com.shop:app:1"], "spark_version": "4.3.0", "spark_maven_repositories": urls}
+        given = {
+            "spark_connectors": ["com.shop:app:jar:1", "org.postgresql:postgresql:1", "postgresql"],
+            "spark_version": "4.3.0",
+            "spark_maven_repositories": urls,
+        }
         yield defaultdict(dict, given, cluster_cache_dir=tmp_path)
         server.shutdown()
 
@@ -74,7 +79,7 @@ def test_a_bundle_and_another_controller_get_the_same_jars_without_those_of_spar
     lock = maven.locked(variables, {}, str(writer.directory))
     assert "hidden" not in str(lock)
     assert maven.locked(variables, lock) == lock
-    expected = ["com.shop_app-1.jar", "com.shop_lib-1.jar", "org.other_json-1.jar"]
+    expected = ["com.shop@app-1.jar", "com.shop@lib-1.jar", "org.other@json-1.jar", "org.postgresql@postgresql-1.jar"]
     assert installed(variables, lock, tmp_path / "second") == expected
     write_jar(tmp_path / "maven/com/shop/lib/1/lib-1.jar", "Replaced")
     assert installed(variables, lock, tmp_path / "offline", str(writer.directory)) == expected

@@ -39,6 +39,18 @@ def test_lists_are_merged_and_other_properties_of_the_user_win():
     assert configured({EXTENSIONS: DELTA}, []) == {EXTENSIONS: DELTA}
 
 
+def test_the_inventorys_classes_reach_only_drivers_with_the_connector():
+    own = {
+        EXTENSIONS: "a.A",
+        CATALOG: "org.apache.iceberg.S",
+        "spark.sql.catalog.x": "org.apache.iceberg.C",
+        "spark.sql.defaultCatalog": "x",
+    }
+    defaults = configured(own, ["iceberg"])
+    assert configured({}, ["iceberg"], defaults) == defaults
+    assert configured(defaults, [], defaults) == {EXTENSIONS: "a.A", "spark.sql.catalog.x": "org.apache.iceberg.C"}
+
+
 def test_a_worker_removes_the_classes_that_the_drivers_spark_lacks(tmp_path):
     (tmp_path / INSTALLED).parent.mkdir()
     (tmp_path / INSTALLED).write_text("iceberg\n")
@@ -64,7 +76,7 @@ def test_the_clusters_keys_apply_only_to_its_buckets_and_stay_out_of_bundles():
 @pytest.mark.parametrize(
     ("variables", "name", "warning", "text"),
     [
-        ({"spark_connectors": ["iceberg"]}, "spark_connectors", False, "spark_version: 4.1.4"),
+        ({"spark_connectors": ["iceberg"]}, "spark_connectors", False, "such as 4.1.4"),
         (
             {"spark_connectors": ["iceberg"], "spark_extra_versions": ["4.1.4"], "spark_daemons": "sparkd"},
             "spark_connectors",
@@ -98,8 +110,7 @@ def test_preflight_accepts_the_connector_and_hand_picked_jars():
 
 
 def test_event_logs_on_s3_are_an_error_only_if_the_installed_spark_has_no_s3_jar():
-    facts = {"without": ("4.3.0", False), "by hand": ("4.3.0", True), "new": ("", False)}
-    facts = {host: {"spark_installed": version, "spark_has_s3": has} for host, (version, has) in facts.items()}
+    facts = {"without": {"spark_has_s3": False}, "by hand": {"spark_has_s3": True}, "not probed": {}}
     found = one(list(preflight.evaluate(dict.fromkeys(facts, {"s3_event_logs": "s3a://a/b"}), facts)))  # noqa: RUF024
     assert (found.hosts, found.warning) == (("without",), False)
 

@@ -45,7 +45,7 @@ def test_a_former_spark_version_keeps_its_jars_unless_another_release_replaces_t
         write(home / f"extra-jars/{name}.jar", "jar")
     (former / "conf").symlink_to("/etc/spark")
     state = spark_extras.parse_state(subprocess.getoutput(spark_extras.state_query("/none", [str(former), str(extra)], [], str(tmp_path))))  # noqa: S605
-    _, entries = spark_extras.jar_entries({f"{former}/extra-jars/org.postgresql_postgresql-42.7.jar": SHA256}, state, state.never_main)
+    _, entries = spark_extras.jar_entries({f"{former}/extra-jars/org.postgresql@postgresql-42.7.jar": SHA256}, state, state.never_main)
     assert {Path(entry["path"]).stem for entry in entries if entry["state"] == "absent"} == {"postgresql-42.1", "unlisted"}
 
 

@@ -29,7 +29,7 @@ _S3A = "org.apache.hadoop.fs.s3a."
 
 def entries(given: Iterable[Any] | None) -> list[str]:
     """Return the sorted entries of spark_connectors. Raises ValueError."""
-    found = sorted({text if ":" in text else text.lower() for entry in given or () if (text := str(entry).strip())})
+    found = sorted({text.replace(":jar:", ":") if ":" in text else text.lower() for entry in given or () if (text := str(entry).strip())})
     for entry in found:
         if entry not in CONNECTORS and (not _COORDINATES.fullmatch(entry) or re.search(r"(?i):(latest|release)\b|SNAPSHOT|\+$", entry)):
             raise ValueError(f"{entry!r} is neither a connector's name nor the Maven coordinates of one release.")

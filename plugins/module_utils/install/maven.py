@@ -58,7 +58,7 @@ def jars(lock: connectors.Lock, repositories: Sequence[str]) -> Iterator[spark_e
         for path, sha256 in part["jars"].items():
             *group, _, _, name = path.split("/")
             first, *others = (f"{url}/{path}" for url in connectors.repository_urls(repositories, part["central"]))
-            yield spark_extras.Jar(f"{'.'.join(group)}_{name}", first, artifacts.Checksum("sha256", sha256), (version,), tuple(others))
+            yield spark_extras.Jar(f"{'.'.join(group)}@{name}", first, artifacts.Checksum("sha256", sha256), (version,), tuple(others))
 
 
 def resolve(wanted: Sequence[str], version: str, repositories: Sequence[str], cache: Path) -> dict[str, Any]:
@@ -81,9 +81,8 @@ def resolve(wanted: Sequence[str], version: str, repositories: Sequence[str], ca
         if "s3" in wanted and "hadoop_version" not in facts:
             raise ArtifactError(f"This build of Spark {version} has no Hadoop. Remove s3, and use the S3 jars of your Hadoop.")
         versions = {"spark": version, "minor": connectors.minor(version), "scala": connectors.minor(facts["scala_version"])}
-        coordinates = " ".join(connectors.release(entry, version) for entry in wanted).format(
-            hadoop=facts.get("hadoop_version"), **versions
-        )
+        releases = [connectors.release(entry, version) for entry in sorted(wanted, key=lambda entry: ":" in entry)]  # The last one wins.
+        coordinates = " ".join(releases).format(hadoop=facts.get("hadoop_version"), **versions)
         # Spark's own modules are excluded by name, which saves their download. Other names are ambiguous, so their classes decide.
         excluded = {("*", spark_extras.artifact(name)) for name in own if name.startswith(("spark-", "scala-", "hadoop-"))}
         everything = set().union(*own.values())
@@ -98,8 +97,8 @@ def resolve(wanted: Sequence[str], version: str, repositories: Sequence[str], ca
                 break
             excluded |= duplicates
         for entry in wanted:
-            if ":" in entry and not any(f"/{entry.split(':')[1]}/" in path for path in found):
-                warn(f"spark_connectors: {entry} is not installed, because it has no jar or Spark {version} already has its classes.")
+            if ":" in entry and entry.split(":")[1] in {module for _, module in excluded}:
+                warn(f"spark_connectors: {entry} is not installed, because Spark {version} already has its classes.")
         part = {"connectors": wanted, "central": central, "jars": {path: artifacts.digest_of(file) for path, file in found.items()}}
         for jar in jars({version: part}, [(work / "jars").as_uri()]):
             spark_extras.download(jar, cache)
@@ -119,7 +118,8 @@ def _ivy(coordinates: Sequence[str], excluded: Iterable[tuple[str, str]], reposi
     if not (java := shutil.which(f"{os.environ.get('JAVA_HOME')}/bin/java") or shutil.which("java")):
         raise ArtifactError("The controller needs Java 8 or later to resolve new connectors. Install it, such as default-jre-headless.")
     rows = []
-    for group, module, version, *classifier in (each.split(":") for each in coordinates):
+    versions = {(*parts[:2], *parts[3:]): parts[2] for parts in (each.split(":") for each in coordinates)}
+    for (group, module, *classifier), version in versions.items():
         transitive = str(not module.startswith("spark-hadoop-cloud")).lower()  # That module depends on the connectors of all clouds.
         artifact = "".join(f'<artifact name="{module}" type="jar" m:classifier="{name}"/>' for name in classifier)
         rows.append(
@@ -142,7 +142,7 @@ def _ivy(coordinates: Sequence[str], excluded: Iterable[tuple[str, str]], reposi
         causes = dict.fromkeys(re.findall(r":: (\S+#.*)", done.stdout) or [(done.stdout + done.stderr)[-500:].strip()])
         raise ArtifactError(
             f"{'; '.join(causes)}. {''.join(f'{url}: {why}. ' for url, why in failures.items())}Check the coordinates and "
-            f"spark_maven_repositories ({', '.join(map(artifacts.public_url, repositories))}). {artifacts.OFFLINE_HINT}"
+            f"spark_maven_repositories ({', '.join(map(artifacts.public_url, repositories))}). {artifacts.OFFLINE_HINT if failures else ''}"
         )
     return {str(file.relative_to(work / "jars")): file for file in sorted((work / "jars").rglob("*.jar"))}
 

@@ -144,7 +144,7 @@ def jar_link(path: str) -> str:
 def artifact(path: str) -> str:
     """Return a jar's path or name without the version, and without the group that a connector's jar has."""
     directory, slash, name = path.rpartition("/")
-    return directory + slash + re.sub(r"^[a-z][a-z0-9.-]*_(?=[A-Za-z])|(-\d+(\.[^_]*)?)?\.jar$", "", name)
+    return directory + slash + re.sub(r"^[\w.-]+@|(-\d+(\.[^_]*)?)?\.jar$", "", name)
 
 
 def kept_jars(wanted: Iterable[str], state: HostState, pruned: Collection[str]) -> list[str]:

@@ -34,7 +34,7 @@ def check(inventory: Inventory) -> Iterator[Problem]:
     urls = values["spark_maven_repositories"]
     if wanted and not (urls and all(re.match("central$|https?://|file:///", str(url)) for url in urls)):
         yield Problem(
-            hosts, "spark_maven_repositories", show("", urls), "The connectors need repository URLs.", "use https://HOST/PATH or central."
+            hosts, "spark_maven_repositories", "", "The list is empty, or an entry is not a URL.", "use https://HOST/PATH or central."
         )
     versions = [
         str(values.get("spark_version")),
@@ -46,9 +46,9 @@ def check(inventory: Inventory) -> Iterator[Problem]:
             if entry in CONNECTORS:
                 problem = f"This connector has no usable release for Spark {name_list(lacking)}."
                 works = [version for version in inventory.checksums if connectors.release(entry, version)]
-                fix = f"use Spark {name_list(list(CONNECTORS[entry].releases)).replace(' and ', ' or ')}, or a later patch release of these"
-                fix += f", for example spark_version: {works[0]}." if works else "."
-            is_needed = entry == "s3" and bool(connectors.s3_locations(values))
+                name = "spark_version" if versions[0] in lacking else "spark_extra_versions"
+                fix = f"set {name} to a release in docs/reference/connectors.md{f', such as {name_list(works)}' if works else ''}."
+            is_needed = entry == "s3" and any(connectors.s3_locations(values).values())
             yield Problem(hosts, VARIABLE, entry, problem, fix, warning=lacking != versions and not is_needed)
     yield from _s3(values, hosts) if "s3" in wanted else _without_s3(inventory, hosts)
 
@@ -57,14 +57,16 @@ def unsupported(inventory: Inventory, host: str, variable: str) -> str:
     """Return a variable's S3 location if nothing in the inventory can supply S3's classes. The jars may have been copied by hand."""
     names = (VARIABLE, "spark_extra_jars", "spark_defaults", "spark_environment", "spark_environment_lines", "spark_history_properties")
     text, location = str([inventory.get(host, name) for name in names]), str(inventory.get(host, variable))
-    is_supplied = re.search(r"(?i)'s3'|(aws|s3)[\w.-]*\.jar|hadoop-(aws|cloud)|classpath", text)
+    is_supplied = (
+        re.search(r"(?i)'s3'|(aws|s3)[\w.-]*\.jar|hadoop-(aws|cloud)|classpath", text) or inventory.get(host, "spark_source") == "local"
+    )
     return location if re.match("s3[an]?:", location) and not is_supplied else ""
 
 
 def evaluate(needs: Mapping[str, Mapping[str, Any]], facts: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:
-    """Reject event logs on S3 if the history server's installed Spark cannot read them."""
+    """Reject event logs on S3 if the history server's Spark cannot read them."""
     for host, found in facts.items():
-        if needs[host].get("s3_event_logs") and found.get("spark_installed") and not found["spark_has_s3"]:
+        if needs[host].get("s3_event_logs") and found.get("spark_has_s3") is False:
             problem = "Spark has no S3 connector, so the history server and every application would fail."
             yield Problem((host,), "spark_history_dir", show("", needs[host]["s3_event_logs"]), problem, ADD_S3)
 

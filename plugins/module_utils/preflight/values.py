@@ -90,7 +90,7 @@ def _unknown_names(inventory: Inventory) -> Iterable[Problem]:
             yield Problem(
                 tuple(hosts),
                 name,
-                show(typo if typo and is_secret(typo) else name, value),
+                show(next(filter(is_secret, re.findall(r"\w+", advice)), name), value),
                 "No role uses a variable of this name, so it would have no effect.",
                 f"{advice} If the name is intentional, add it to preflight_other_variables.",
                 warning=typo is None or typo.startswith(COMMON_PREFIXES),

@@ -18,6 +18,7 @@ _destroy_spark_paths:
   - "{{ cluster_tools_dir }}"
   - "{{ cluster_packages_dir }}"
   - /opt/spark-ha/verification.json
+  - /opt/spark-ha/s3-verification.json
   - /opt/spark-ha/connect_probe.py
   - /opt/spark-ha/class_archive.py
   - /opt/spark-ha/class_archive.sh
