@@ -57,7 +57,7 @@ class Lab:
             ["S3", "Iceberg", "Delta Lake", "PostgreSQL and Kafka"], self.s3, {"db.example.com": self.database}
         )
         variables |= {"cluster_secure": True, "spark_separate_users": True, "vault_catalog_password": self.password}
-        variables["spark_web_users"] = {name: {"role": "submitter"} for name in ("ada", "bob")}
+        variables["spark_web_users"] = {"ada": {"role": "submitter", "grants": ["history"]}, "bob": {"role": "submitter"}}
         variables |= {"spark_extra_versions": [EXTRA_VERSION], "spark_python_packages": [], "spark_history_memory": "768m"}
         variables |= {"spark_session_timeout_ms": 6000, "spark_silence_timeout_s": 15, "zookeeper_sync_limit": 20}
         variables |= {"spark_worker_memory": "5g", "spark_environment": NO_METADATA | {"JAVA_TOOL_OPTIONS": QUICK}}
@@ -73,7 +73,7 @@ class Lab:
 
     def shell(self, *command, bundle="ada", scripts=("env.sh",), **environ):
         script = "".join(f". {self.directory}/{bundle}/{name} && " for name in scripts) + 'exec "$@"'
-        environ = os.environ | NO_METADATA | {"JAVA_TOOL_OPTIONS": QUICK} | environ
+        environ = os.environ | NO_METADATA | {"JAVA_TOOL_OPTIONS": QUICK, "SPARK_LOCAL_IP": GATEWAY} | environ
         return run("bash", "-c", script, "bash", *command, cwd=self.project, env=environ)
 
     def submit(self, *arguments, bundle="ada"):
@@ -81,7 +81,11 @@ class Lab:
 
     def get(self, path, bundle="ada"):
         script = 'curl -sS --cacert "$SPARKD_CA_FILE" -H "Authorization: Bearer $(cat "$SPARKD_TOKEN_FILE")" "$0"'
-        return self.shell("sh", "-c", script, f"https://{self.client.leader()[0]}:8080{path}", bundle=bundle)
+        return self.shell("sh", "-c", script, f"https://{self.leader()[0]}:8080{path}", bundle=bundle)
+
+    def leader(self):
+        self.client.workers()
+        return self.client.leader
 
     def succeeded(self, driver):
         until(lambda: self.client.driver(driver)["ended_ms"])
@@ -126,7 +130,7 @@ def test_an_export_with_private_keys_survives_a_leader_kill_and_a_power_cut(lab)
     until(lambda: (signals / "waiting").exists() or lab.client.driver(driver)["ended_ms"])
     assert (signals / "waiting").exists(), lab.succeeded(driver)
 
-    secret, leader = lab.s3.keys["ada"][1], lab.client.leader()
+    secret, leader = lab.s3.keys["ada"][1], lab.leader()
     search = "grep -rlsF -f - /var/lib/spark /var/log /run /tmp /etc/spark /proc/[0-9]*/cmdline /proc/[0-9]*/environ; true"
     (host,) = {"spark83", "spark84"} - {driver_host := container(lab.client.driver(driver)["worker_address"])}
     for user, finds in {"root": True, "spark-bob": False}.items():
@@ -134,7 +138,7 @@ def test_an_export_with_private_keys_survives_a_leader_kill_and_a_power_cut(lab)
     assert secret not in lab.shell("sh", "-c", f"sparkd status --json {driver}; sparkd list --json", bundle="bob")
 
     run("podman", "exec", container(leader), "systemctl", "kill", "-s", "KILL", "--kill-who=main", "spark-master")
-    until(lambda: lab.client.leader() != leader)
+    until(lambda: lab.leader() != leader)
     run("podman", "kill", host)
     try:
         (signals / "continue").touch()
@@ -192,6 +196,10 @@ def test_separate_users_download_packages(lab, jar, user, kind):
         "--conf",
         "spark.driver.extraJavaOptions=-Djavax.net.ssl.trustStore=/srv/shared/data/cacerts",
     ]
+    # Spark's default settings would also query a second repository.
+    resolver = '<settings defaultResolver="central"/><resolvers><ibiblio name="central" m2compatible="true"/></resolvers>'
+    (SHARED / "ivy.xml").write_text(f"<ivysettings>{resolver}</ivysettings>")
+    options += ["--conf", "spark.jars.ivySettings=/srv/shared/data/ivy.xml"]
     options += ["--py", "query.py"] if kind == "python" else ["--jar", f"local:{jar}", "--class", "Query"]
     lab.submit(*options, "--", NEEDS_PACKAGE, f"s3a://lake/data/{kind}", bundle=user)
     assert lab.s3.column(f"lake/data/{kind}") == list(range(10))

@@ -228,12 +228,13 @@ def state_query(conf_dir: str, directories: Iterable[str], paths: Iterable[str],
     conf = shlex.quote(conf_dir)
     files = [*(f"{shlex.quote(directory)}/{JAR_DIR}/*.jar" for directory in directories), *(shlex.quote(jar_link(path)) for path in paths)]
     return (
+        "digest() { openssl dgst -sha256 -r 2>/dev/null || sha256sum; }; "  # openssl is several times faster, and S3's jars have 700 MB.
         'echo "machine $(uname -m)"; '
         f"if [ -f {conf}/{MANIFEST} ]; then sed 's/^/conf /' {conf}/{MANIFEST}; fi; "
         f'for f in {conf}/{PUBLIC_DIR}/*; do if [ -f "$f" ]; then echo "public ${{f##*/}}"; fi; done; '
         f'for f in {shlex.quote(install_root)}/spark-*/{FIRST_JAR}; do if [ -f "$f" ]; then echo "archive ${{f%/*}}"; fi; done; '
         f'for f in {shlex.quote(install_root)}/spark-*; do if [ ! -h "$f/conf" ]; then echo "extra $f"; fi; done; '
-        f'for f in {" ".join(files)}; do if [ -f "$f" ] && [ ! -h "$f" ]; then echo "jar $(sha256sum <"$f" | cut -c-64) $f"; fi; done'
+        f'for f in {" ".join(files)}; do if [ -f "$f" ] && [ ! -h "$f" ]; then echo "jar $(digest <"$f" | cut -c-64) $f"; fi; done'
     )
 
 

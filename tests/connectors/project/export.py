@@ -8,6 +8,7 @@ from pyspark.sql import SparkSession
 from pyspark.sql.functions import udf
 
 url, output, signals = sys.argv[1:]
+spark = SparkSession.builder.getOrCreate()
 
 
 @udf("int")
@@ -19,7 +20,6 @@ def wait(number):
     return number
 
 
-spark = SparkSession.builder.getOrCreate()
 login = {"user": "spark", "password": spark.conf.get("spark.db.password")}
 orders = spark.read.jdbc(url, "orders", "id", 0, 100_000, 8, properties=login)
 orders.withColumn("id", wait("id")).write.partitionBy("day").parquet(output)
