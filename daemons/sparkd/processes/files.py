@@ -2,7 +2,7 @@
 
 WORK_DIR/OWNER/NUMBER/                 A process's working directory, as in Spark: stdout, stderr, rotated logs and fetched files.
 CONTROL/lock                           Locked by the worker that uses the directory.
-CONTROL/state.json                     The worker id, cluster id, highest accepted epoch and port.
+CONTROL/state.json                     The worker id, cluster id, highest accepted epoch, port and origin.
 CONTROL/journal                        Starts, exits and kill requests (journal.py).
 CONTROL/usage.json                     The measured usage of the running processes (sampling.py).
 CONTROL/run/OWNER/NUMBER/launch.json   The submitted command, including secrets. It has mode 0600 and is removed at termination.
@@ -139,12 +139,25 @@ class Lock:
 
 
 @dataclass(frozen=True, slots=True)
+class Origin:
+    """Where a worker last started. identity.py compares origins to detect a copied control directory."""
+
+    host: str  # The name or address that the worker advertises.
+    addresses: tuple[str, ...]  # The IP addresses of `host`.
+    hostname: str  # The operating system's host name.
+    boot_id: str
+    inode: str  # The lock file's device and inode, which identify the directory until the next boot.
+    inventory_name: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class State:
     """A worker's stored identity, and the highest epoch (leader election number) that the worker has accepted."""
 
     worker_id: str
     epoch: Epoch | None = None
     port: int = 0  # The port that the worker last listened on. It is reused if no port is configured.
+    origin: Origin | None = None
 
 
 def load_state(layout: Layout) -> State | None:

@@ -36,6 +36,7 @@ class HostHealth:
         error is reported only if Java or the user existed and then disappears.
         """
         self.why = ""
+        self.scratch_problems: list[str] = []  # One message for each unusable scratch directory.
         self.on_change: Callable[[], None] = lambda: None
         self._disks = [(layout.root, FREE_BYTES), (layout.control, OWN_BYTES)]
         self._scratch = [Path(root) for root in roots_of(settings)]
@@ -93,7 +94,8 @@ class HostHealth:
         own = next((why for path, least in self._disks if (why := disk_problem(path, times * least))), "")
         if own or not self._scratch:
             return own
-        found = [disk_problem(path, times * FREE_BYTES) for path in self._scratch]
+        found = [disk_problem(path, times * FREE_BYTES) or _access_problem(path) for path in self._scratch]
+        self.scratch_problems = list(filter(None, found))
         return found[0] if all(found) else ""  # Spark can run as long as one scratch directory is usable.
 
 
@@ -118,6 +120,14 @@ def disk_problem(directory: Path, least: int) -> str:
     if found.f_files and not found.f_favail:
         return f"the disk of {directory} has no free inodes (check with df -i)"
     return ""
+
+
+def _access_problem(directory: Path) -> str:
+    """Return why the worker can neither write to a scratch directory nor create it, or ""."""
+    existing = next(filter(os.path.lexists, (directory, *directory.absolute().parents)))
+    if os.access(existing, os.W_OK | os.X_OK):
+        return ""
+    return f"cannot write to the scratch directory {directory}; mount its disk or correct its permissions, and restart the worker"
 
 
 def _is_known(user: int) -> bool:

@@ -150,7 +150,7 @@ class WorkerSessions:
             # If the other connection is in fact dead, it times out within control.SILENCE_S, and this worker's next attempt succeeds.
             why = (
                 f"worker id {worker_id} is already used by the connected worker at {other.address[0]}:{other.address[1]}; "
-                "check whether its work directory was copied"
+                "if its work directory was copied, stop the copy and run sparkd reset-worker there"
             )
             log.error("event=worker_refused worker=%s peer=%s why=%s", json.dumps(worker_id), session.connection.peer, json.dumps(why))
             session.connection.send(Refused(why))

@@ -23,10 +23,11 @@ from ..core.entities import FETCH, JOB_OPTIONS, LIMITS, UPLOADS, USERS
 from ..core.values import Epoch, ProcessRef, ProcessReport, WorkerInfo
 from ..http import server
 from ..http.interfaces import LogSlice
+from ..processes import identity
 from ..processes.cleanup import clean, free_space
 from ..processes.control_dir import take
 from ..processes.discovery import DiscoveryError, discover
-from ..processes.files import State, WorkDirError, load_state, save_state
+from ..processes.files import State, WorkDirError, save_state
 from ..processes.journal import Journal
 from ..processes.launching.python_platform import probe_python
 from ..processes.logs import read_log, read_output
@@ -66,7 +67,8 @@ class Worker:
         self.settings = settings
         self._layout, self._lock = take(settings.work_dir, settings.state_dir)
         try:
-            self._stored = load_state(self._layout)
+            self._origin = identity.current(self._layout, settings.host)
+            self._stored = identity.own_state(self._layout, settings, self._origin)
             self._journal = Journal(self._layout.journal)
         except OSError as error:
             self._lock.release()
@@ -177,7 +179,7 @@ class Worker:
         if not worker_id:
             stamp = time.strftime("%Y%m%d%H%M%S")
             worker_id = self.settings.id_pattern % (stamp, self.settings.host, self._port)
-        self._state = State(worker_id, self._stored.epoch if self._stored else None, self._port)
+        self._state = State(worker_id, self._stored.epoch if self._stored else None, self._port, self._origin)
         if self._state != self._stored:
             await asyncio.to_thread(save_state, self._layout, self._state)
 
@@ -284,7 +286,7 @@ class Worker:
         """
         if epoch == self._state.epoch:
             return True
-        state = State(self._state.worker_id, epoch, self._port)
+        state = dataclasses.replace(self._state, epoch=epoch)
         try:
             await asyncio.to_thread(save_state, self._layout, state)
         except OSError as error:
@@ -540,9 +542,8 @@ class Worker:
         excluded = (
             f"The leader has temporarily excluded this worker from scheduling: {self._exclusion_reason}" if self._exclusion_reason else ""
         )
-        return [
-            text for text in (self._problem, self._pool.health.why, self._pool.problem, excluded, *self._journal.problems, *links) if text
-        ]
+        health = dict.fromkeys((self._pool.health.why, *self._pool.health.scratch_problems))
+        return [text for text in (self._problem, *health, self._pool.problem, excluded, *self._journal.problems, *links) if text]
 
     def address(self) -> tuple[str, int]:
         """Return the worker's host and RPC port."""

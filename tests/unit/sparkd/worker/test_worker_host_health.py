@@ -176,3 +176,13 @@ async def test_work_and_state_directories_are_both_checked(tmp_path, monkeypatch
     monkeypatch.setattr(host_health, "CHECK_TIMEOUT_S", 60.0)
     monkeypatch.setattr(host_health, "disk_problem", lambda path, _: "full" if path == tmp_path / full else "")
     assert await HostHealth(settings(tmp_path), Layout(tmp_path / "work", tmp_path / "state"), runs_java=False).check_now() == "full"
+
+
+@pytest.mark.parametrize("usable", [True, False])
+async def test_an_unusable_scratch_directory_is_reported_before_the_first_job(tmp_path: Path, usable: bool) -> None:
+    (tmp_path / "disk").symlink_to("missing")
+    roots = f"{tmp_path}/disk/spark" + (f",{tmp_path}/other/spark" if usable else "")
+    async with working(settings(tmp_path / "work", local_dir=roots)) as worker:
+        (problem,) = await until(worker.problems)
+        assert f"{tmp_path}/disk/spark" in problem
+        await until(lambda: bool(worker.info().ailment) != usable)

@@ -8,6 +8,7 @@ import os
 import re
 import socket
 from pathlib import Path
+from unittest.mock import ANY
 
 import pytest
 from hypothesis import given
@@ -35,7 +36,7 @@ async def test_worker_registers_its_resources_and_keeps_its_id(tmp_path: Path) -
             assert worker.address() == ("127.0.0.1", register.worker.port) and worker.leader() is not None
             ids.append((register.worker.id, register.worker.port))
     assert ids[0] == ids[1] and ids[0][0].startswith("w-2")
-    assert load_state(where(tmp_path)) == State(ids[0][0], Epoch("c1", 5), ids[0][1])
+    assert load_state(where(tmp_path)) == State(ids[0][0], Epoch("c1", 5), ids[0][1], ANY)
     await master.stop()
 
 
