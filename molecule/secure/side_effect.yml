@@ -70,6 +70,10 @@
 - name: Verify the secure cluster with an application that uses the new secret
   ansible.builtin.import_playbook: ../shared/secure.yml
 
+- name: Repair expired certificates
+  ansible.builtin.import_playbook: expired.yml
+  vars: *secure
+
 - name: Turn security off
   ansible.builtin.import_playbook: ../shared/switched.yml
   vars: {cluster_secure: false}

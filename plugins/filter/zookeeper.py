@@ -65,7 +65,8 @@ def zookeeper_plan(ids: Mapping[str, int], hostvars: Mapping[str, Any]) -> dict[
     members = {host: {**seen, "id": number} for host, number in ids.items() if (seen := _result(hostvars, host))}
     try:
         order: dict[str, Any] = zookeeper_rules.plan(zookeeper_servers(ids, hostvars), members)
-        return order
+        # A restarted server rejects peers with expired certificates, so a rolling restart of these servers cannot succeed.
+        return order | {"expired": [host for host, seen in members.items() if seen.get("expired")]}
     except zookeeper_rules.RuleError as error:
         raise AnsibleFilterError(str(error)) from error
 

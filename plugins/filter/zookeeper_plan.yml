@@ -22,5 +22,5 @@ EXAMPLES: |
 
 RETURN:
   _value:
-    description: The start order, and whether the running servers must restart together (C(switch)).
+    description: The start order, whether all servers must restart together (C(switch)), and those with C(expired) certificates.
     type: dict

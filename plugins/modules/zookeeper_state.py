@@ -6,15 +6,20 @@ from __future__ import annotations
 
 import re
 import socket
+import ssl
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper.fourletter import tls_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import addresses_of, moved
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import is_outdated
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import parse_servers
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security_probe import certificates
 
 DOCUMENTATION = r"""
 module: zookeeper_state
@@ -96,6 +101,10 @@ moved:
   description: A message if O(name) no longer resolves to the address that the running server listens on, otherwise empty.
   type: str
   returned: success
+expired:
+  description: Whether the running server presents an expired certificate to its peers, although the files have been renewed.
+  type: bool
+  returned: success
 servers:
   description: The server list as host:peer:election by id, from the running configuration, or from disk if the server is stopped.
   type: dict
@@ -108,6 +117,8 @@ strangers:
 """
 
 PROBE_TIMEOUT_S = 1.0
+HANDSHAKE_TIMEOUT_S = 10.0
+X509_V_ERR_CERT_HAS_EXPIRED = 10
 #: The role's unit file always contains this path, which distinguishes it from other units. See templates/zookeeper/zookeeper.service.j2.
 STAMP = "/run/zookeeper/started-with"
 
@@ -158,6 +169,24 @@ def answers(line: str) -> bool:
         return False
 
 
+def presents_expired_certificate(line: str) -> bool:
+    """Return whether the election port of a zoo.cfg server entry presents an expired certificate.
+
+    The client port does not show the expiry, because it reads the renewed file for each connection.
+    """
+    if not line or not (files := tls_files()):
+        return False
+    host, _, election = line.split(":")[:3]
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    try:
+        context.load_verify_locations(files[0])
+        with socket.create_connection((host, int(election)), HANDSHAKE_TIMEOUT_S) as connection, context.wrap_socket(connection):
+            return False
+    except (OSError, ValueError) as error:
+        return getattr(error, "verify_code", 0) == X509_V_ERR_CERT_HAS_EXPIRED
+
+
 def unit_states(unit: str) -> dict[str, str]:
     """Return a unit's LoadState, ActiveState, FragmentPath and MainPID, or an empty mapping without systemd."""
     try:
@@ -206,6 +235,7 @@ def look(params: dict[str, Any]) -> dict[str, Any]:
         strangers = [line.split(":", 1)[0] for line, there in zip(gone, pool.map(answers, gone), strict=True) if there]
     mine = has_data(data_dir)
     former_logs, logs = configured_path(text, "dataLogDir") or former, Path(params["log_dir"] or data_dir)
+    renewed = running and is_outdated(params["unit"]) and all(each["not_after"] > time.time() for each in certificates())
     return {
         "myid": kept_id(data_dir),
         "has_data": mine,
@@ -214,6 +244,7 @@ def look(params: dict[str, Any]) -> dict[str, Any]:
         "ours": made_here(states.get("FragmentPath", "")),
         "running": running,
         "moved": moved(int(states.get("MainPID") or 0), params["name"]) if running and params["name"] else "",
+        "expired": renewed and presents_expired_certificate(servers.get(kept_id(data_dir), "")),
         "servers": {str(number): line for number, line in servers.items()},
         "strangers": strangers,
     }

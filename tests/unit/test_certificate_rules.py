@@ -11,11 +11,14 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
+import jinja2
 import pytest
+import yaml
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.hazmat.primitives.serialization import pkcs12
+from project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import (
     authority,
@@ -343,3 +346,27 @@ def test_with_separate_users_jobs_can_read_only_the_key_of_application_uis():
         ("spark_group", "host_web"),
     ):
         assert [file.purpose.name for file in keys if group in (file.group, *file.readers)] == [readable]
+
+
+def default_lifetime(validity_days: int = 0) -> plan.Lifetime:
+    defaults = yaml.safe_load((ROOT / "roles/certificates/defaults/main.yml").read_text())
+    days = validity_days or defaults["certificates_validity_days"]
+    template = jinja2.Template(str(defaults["certificates_renew_days"]))
+    return plan.Lifetime(days, int(template.render(cluster_option={"certificates_validity_days": days})))
+
+
+@pytest.mark.parametrize("first_day", [1, 184, 329, 365])
+def test_a_yearly_run_renews_certificates_before_they_expire(first_day: int) -> None:
+    disk: dict[str, bytes] = {}
+    for now in (NOW + timedelta(days=day) for day in (0, *range(first_day, 2000, 366))):
+        assert not disk or x509.load_pem_x509_certificate(disk["master"]).not_valid_after_utc > now
+        assert not converge(disk, lifetime=default_lifetime(), now=now)[1]
+
+
+@pytest.mark.parametrize("days", [181, 365, 400, 401, 729])
+def test_a_shorter_validity_keeps_its_renewal_period(days: int) -> None:
+    assert default_lifetime(days).renew_days == 180
+
+
+def test_a_ca_with_a_year_left_causes_no_warning() -> None:
+    assert not converge({}, lifetime=default_lifetime(), now=WEB.not_after - timedelta(days=365))[1]

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import socket
+import ssl
 from pathlib import Path
 
 import pytest
+from certificates import Authority
 
 from ansible_collections.spark_ha.standalone.plugins.modules import zookeeper_set_aside, zookeeper_state
 
@@ -112,3 +115,18 @@ def test_data_is_found_in_a_former_directory_with_a_space(host: Path) -> None:
     (host / "old é" / "version-2" / "snapshot.0").touch()
     (host / "zoo.cfg").write_text(f"dataDir={host}/old \\u00e9\n")
     assert look(host)["old_data_dir"] == f"{host}/old é"
+
+
+@pytest.mark.parametrize(("days", "renewed", "expired"), [(-0.01, True, True), (-0.01, False, False), (1, True, False)])
+async def test_an_expired_peer_certificate_is_reported_after_its_renewal(
+    host: Path, monkeypatch: pytest.MonkeyPatch, days: float, renewed: bool, expired: bool
+) -> None:
+    authority, context = Authority(host), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(authority.issue("server", days=days))
+    monkeypatch.setattr(zookeeper_state, "tls_files", lambda: (authority.file, None))
+    monkeypatch.setattr(zookeeper_state, "is_outdated", lambda _: True)
+    monkeypatch.setattr(zookeeper_state, "certificates", lambda: [{"not_after": 2**40 if renewed else 0}])
+    async with await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0, ssl=context) as server:
+        (host / "data/myid").write_text("1")
+        (host / "zoo.cfg").write_text(f"server.1=127.0.0.1:2888:{server.sockets[0].getsockname()[1]}\n")
+        assert (await asyncio.to_thread(look, host))["expired"] == expired

@@ -34,6 +34,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates.p
 MIN_RSA_BITS = 2048
 #: The curves that Python, Java and browsers all support.
 CURVES = (ec.SECP256R1, ec.SECP384R1, ec.SECP521R1)
+#: The warning about a supplied certificate starts no earlier, because the renewal period can exceed that certificate's whole validity.
+WARNING_PERIOD = timedelta(days=180)
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,7 +132,7 @@ def plan(
             result.warnings += [warning] if warning and warning not in result.warnings else []
         not_after = min(certificate.not_valid_after_utc for certificate in certificates)
         renew_after = request.lifetime.renew_after(not_after)
-        if renew_after <= request.now:
+        if max(renew_after, not_after - WARNING_PERIOD) <= request.now:
             result.warnings.append(
                 f"{file.path} on {request.host} is valid only until {not_after:%Y-%m-%d}, and site.yml cannot renew it. "
                 f"Put a new certificate into certificates_provided or certificates_{file.kind}_ca."

@@ -60,7 +60,7 @@ class Request:
     size: the number of members in the inventory, including those that --limit excludes.
     control_hosts: all master and ZooKeeper hosts. lost_hosts: hosts that have failed or become unreachable in this run.
     start_order: groups of ZooKeeper servers; a group starts only when the earlier groups can form a quorum with it.
-    stop_first: ZooKeeper servers that must stop together because the ensemble membership changes.
+    stop_first: ZooKeeper servers that must stop together because the ensemble membership changes or their certificates expired.
     only_daemons: stop only processes of this daemon implementation, also on former members.
     with_former: also stop the former members.
     keep_former: leave former members to a later `remove`. strict: any failure of a `stop` ends the run.

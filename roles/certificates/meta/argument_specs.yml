@@ -14,9 +14,11 @@ argument_specs:
         type: int
         default: 730
       certificates_renew_days:
-        description: site.yml renews a certificate that expires within this number of days, and restarts the services that use it.
+        description: >-
+          site.yml renews a certificate that expires within this number of days, and restarts the services that use it. With 400, a yearly
+          run is enough.
         type: int
-        default: 180
+        default: !unsafe "{{ 400 if cluster_option.certificates_validity_days >= 730 else 180 }}"
       certificates_extra_names:
         description: >-
           Additional names and IP addresses for the certificates of this host's master and ZooKeeper server, such as the name of a load

@@ -8,7 +8,7 @@
     _service_options:
       keep_former: true
       start_order: "{{ ['old', 'first', 'rest'] | map('extract', _zookeeper_order) }}"
-      stop_first: "{{ _zookeeper_order.old if _zookeeper_order.switch else [] }}"
+      stop_first: "{{ _zookeeper_order.old if _zookeeper_order.switch else _zookeeper_order.expired }}"
 
 - name: Apply the changes to the ensemble
   when: __service_plan.steps | length > 0
