@@ -5,6 +5,8 @@ from __future__ import annotations
 import shlex
 from collections.abc import Sequence
 
+from ansible.errors import AnsibleConnectionFailure
+
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import runtimes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import ROOT
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import documented_arguments
@@ -25,7 +27,14 @@ class ActionModule(HostAction):
             return
         wanted = runtimes.request(self.variables.__getitem__, self.variables["cluster_spark_lines"], host.root)
         if arguments["state"] == "usable":
-            self._make_usable(host, wanted, arguments["needed_for"])
+            try:
+                self._make_usable(host, wanted, arguments["needed_for"])
+            except AnsibleConnectionFailure as error:  # This is the first task of destroy.yml that needs every host.
+                remedy = (
+                    "Nothing was removed. Repair the host, or remove the cluster from the other hosts with "
+                    f"--limit '!{self.task_vars['inventory_hostname']}'. Separate several hosts with a colon."
+                )
+                self.result.update(unreachable=True, msg=f"{str(error).strip()}\n{remedy}")
             return
         python = host.provide("python", wanted)
         host.link("python", python)

@@ -51,3 +51,9 @@ def test_the_message_lists_the_data_of_each_host(tmp_path: Path) -> None:
     assert "the services, software and configuration of the cluster 7 from a, b." in output
     assert "a: Data, logs and users are kept (/var/lib/spark/work," in output
     assert "b: ALL DATA IS DELETED: /data/work," in output
+
+
+def test_destroy_names_the_remedy_for_a_dead_host(tmp_path: Path) -> None:
+    (tmp_path / "hosts.ini").write_text(f"{HOSTS}ansible_ssh_executable={failing_ssh(tmp_path)}\nlock_enabled=false\n")
+    code, output = run(tmp_path / "hosts.ini", ROOT / "playbooks/destroy.yml", "-e", "destroy_confirm=mine")
+    assert code == 4 and "Nothing was removed" in output and "--limit '!a'" in output
