@@ -12,13 +12,20 @@ from typing import Any
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import maven, spark_extras, spark_security, user_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
+    daemon_defaults,
+    maven,
+    spark_extras,
+    spark_security,
+    user_files,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_files import (
     secrets_warning,
     shared_directories_warning,
     spark_files,
 )
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import upload_directory
 
@@ -72,13 +79,23 @@ class ActionModule(HostAction):
                 "To install them on new workers too, list them in spark_extra_jars with that version in `versions`."
             )
         self._ensure_users(files)
+        digests = self._apache_digests()
         # host_files applies the entries in order, and one entry in `files` points the spark_home link to the new Spark version.
         # List the jars first, so that they are in place before that version becomes active.
         self.put_files([*jar_entries, *files])
+        if digests.intersection(self.result.get("paths", ())):
+            Display().warning(runnable(daemon_defaults.RESTART))
         if uploads:
             self.result["paths"] = [*uploads, *self.result.get("paths", [])]
         for warning in filter(None, (secrets_warning(variables, files), shared_directories_warning(variables))):
             Display().warning(warning)
+
+    def _apache_digests(self) -> set[str]:
+        """Return the existing digest files of spark_defaults if the host keeps running Apache's daemons."""
+        running = self.task_vars.get("__preflight_host", {}).get("facts", {}).get("daemons", {})
+        if self.variables["spark_daemons"] != "apache" or "apache" not in running.values():
+            return set()
+        return set(self.query(shlex.join(["find", *daemon_defaults.digest_files(self.variables)]))[1].splitlines())
 
     def _ensure_users(self, files: Sequence[Mapping[str, Any]]) -> None:
         """Create the users' accounts and private files, or withdraw them from a host that had separate users until this run."""

@@ -84,10 +84,11 @@ def open_entry(name: str, flags: int, parent: int | None) -> Iterator[int]:
 
 
 @contextmanager
-def open_directory(path: Path, create: bool = False) -> Iterator[int]:
+def open_directory(path: Path, create: bool = False, create_targets: bool = False) -> Iterator[int]:
     """Open a directory. Root follows only the symlinks that root owns, with which an administrator may have moved a directory.
 
-    O_PATH needs no read permission, which root may lack on NFS. ``create`` creates missing directories, but not a symlink's target.
+    O_PATH needs no read permission, which root may lack on NFS. ``create`` creates missing directories, and ``create_targets``
+    creates the missing target of a symlink.
     """
     pending = [(name, create) for name in path.parts]
     reached, parent, links = Path(), None, 0
@@ -106,7 +107,7 @@ def open_directory(path: Path, create: bool = False) -> Iterator[int]:
             require_trusted_link(reached / name, target, found.st_uid)
             if links > _MAX_LINKS:
                 raise OSError(errno.ELOOP, os.strerror(errno.ELOOP))
-            pending[:0] = [(part, False) for part in Path(target).parts]
+            pending[:0] = [(part, create_targets) for part in Path(target).parts]
         yield stack.enter_context(open_entry(".", os.O_PATH, parent))
 
 

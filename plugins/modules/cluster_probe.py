@@ -122,6 +122,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe as connect_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import fourletter, pages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import missing_disks
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services import standby
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import is_outdated
@@ -324,6 +325,7 @@ def main() -> None:
             "address": address,
             "python": python_version(want["python"], timeout_s) if want["python"] else "",
             "verification": verification_problems(RECORD) if want["python"] else [],
+            "missing_disks": sorted(set(missing_disks().values())) if want["worker_port"] else [],
             "stale_archive": bool(want["spark_home"]) and class_archive.is_stale(want["spark_home"]),
             "ports": {service: int(port) for service, port in want["ports"].items() if int(port)},
             "network": network.result(),

@@ -32,7 +32,8 @@ MODULE_UTILS = [
     "install",
     "ownership certificates lock topology lab_podman page_block quiet_module wordcount",
     "catalogue",
-    "sparkd latchkeeper atomic_files formatting observations option_values system_directories untrusted_files variable_keys",
+    "sparkd latchkeeper atomic_files formatting host_script mounts observations option_values system_directories "
+    "untrusted_files variable_keys",
 ]
 
 

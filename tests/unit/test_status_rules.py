@@ -199,6 +199,13 @@ def test_an_excluded_worker_is_reported_with_the_reason() -> None:
     assert not result["workers"]["missing"] and result["hosts"][2]["roles"][1]["state"] == "set aside"
 
 
+def test_a_missing_scratch_disk_is_only_a_warning() -> None:
+    page = master("ALIVE")
+    page["workers"][1]["set_aside"] = "cannot write to the scratch directory /disk/spark"
+    result = report({"a": {"master": page}, "c": {"missing_disks": ["/disk"]}})
+    assert not codes(result) and "/disk on c" in str(result["warnings"]) and "no scratch disk" in str(result["warnings"])
+
+
 def out(page: dict[str, Any]) -> dict[str, Any]:
     page["workers"][1] |= {"state": "DECOMMISSIONED", "drained": True}
     return page

@@ -43,7 +43,7 @@ def test_a_worker_can_write_below_usr_and_does_not_wait_for_event_logs() -> None
     variables = {"spark_local_dir": ["/usr/local/spark/local", "/data"], "spark_history_dir": "file:///usr/local/events"}
     found = sandbox(variables, "worker")
     assert found["writable"] == ["/usr/local/spark/local", "/usr/local/events"]
-    assert found["mounts"] == ["/usr/local/spark/local", "/data"]
+    assert found["mounts"] == []
 
 
 def test_a_log_directory_in_tmp_is_not_hidden_from_the_master() -> None:

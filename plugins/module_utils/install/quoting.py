@@ -40,6 +40,12 @@ def unit_paths(paths: Iterable[str], prefix: str = "") -> str:
     return " ".join(map(_word, words))
 
 
+def mount_unit(path: str) -> str:
+    """Return the name of a mount point's unit, as `systemd-escape --path --suffix=mount` does."""
+    escaped = re.sub(rb"^\.|[^\w:./]", lambda match: b"\\x%02x" % match[0][0], path.strip("/").encode())
+    return f"{escaped.decode().replace('/', '-')}.mount"
+
+
 def unit_environment(variables: Mapping[str, Any]) -> str:
     """Return the value of Environment."""
     return " ".join(_word(f"{name}={value}") for name, value in variables.items())

@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import hashlib
+import json
 import posixpath
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils import host_script, mounts, system_directories, untrusted_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
     connectors,
+    daemon_defaults,
+    prepare_disks,
     quoting,
     spark_config,
     spark_extras,
@@ -58,10 +62,12 @@ def spark_files(
     daemon_files = [entry for entry in _daemon_files(variables, render) if entry["path"] not in variables["_spark_deferred"]]
     profile = render("profile.sh.j2", exported=spark_config.login_environment(variables), accounts=_fallback_accounts(variables))
     entries = [
-        *_directories(variables),
+        *(entry for entry in _directories(variables) if not _probed(variables, entry["path"]).get("unmounted")),
+        *_disk_files(variables),
         *_archive_files(variables, render, state),
         *daemon_files,
         *_configuration_files(variables, render, event_logs_reachable, state, conf_files),
+        *({"path": path, "content": content} for path, content in daemon_defaults.digest_files(variables).items()),
         *_application_files(variables, render),
         _optional(f"{variables['spark_conf_dir']}/{connectors.LOCK}", connectors.lock_text(lock) if lock else ""),
         _operator_token(variables),
@@ -221,6 +227,31 @@ def _directories(variables: Variables) -> list[Entry]:
     if has_separate_users(variables):  # The worker opens an existing work directory, after it has closed the older jobs' files.
         private.setdefault(variables["spark_work_dir"], {})["keep"] = True
     return [entry | {"state": "directory"} | private.get(entry["path"], {}) for entry in entries if entry["path"]]
+
+
+def _probed(variables: Variables, path: str) -> dict[str, Any]:
+    """Return the file system that preflight found for a path, or an empty mapping."""
+    return dict(variables["cluster_probed_paths"].get(unit_paths.normal(path), {}))
+
+
+def _disk_files(variables: Variables) -> list[Entry]:
+    """Return the script that recreates a worker's directories at each start, and the list of these directories."""
+    if not variables["cluster_is_worker"]:
+        return [_absent(unit_paths.DISK_SCRIPT), _absent(mounts.DISK_RECORD)]
+    scratch, private = variables["spark_local_dir"], _private_directories(variables)
+    paths = [*scratch, *(variables[name] for name in ("spark_work_dir", "spark_log_dir", "spark_tmp_dir"))]
+    directories = [
+        {key: entry.get(key, "root") for key in ("path", "owner", "group", "mode")}
+        | {"scratch": entry["path"] in scratch and not entry.get("keep"), "private": entry["path"] in private}
+        for entry in _directories(variables)
+        if entry["path"] in paths and "mode" in entry
+    ]
+    probed = [_probed(variables, path) for path in paths]
+    manual = {each["unmounted"] or each["mount"] for each in probed if each.get("expected_by") in ("", mounts.DISK_RECORD)} - {"/"}
+    return [
+        {"path": mounts.DISK_RECORD, "content": json.dumps({"mounts": sorted(manual), "directories": directories}, indent=1) + "\n"},
+        {"path": unit_paths.DISK_SCRIPT, "content": host_script.combined(untrusted_files, system_directories, mounts, prepare_disks)},
+    ]
 
 
 def _archive_hook(variables: Variables) -> str:

@@ -9,11 +9,13 @@ import posixpath
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from pathlib import PurePosixPath
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import option_words
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.quoting import mount_unit
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict
 
 Variables = Mapping[str, Any]
@@ -26,6 +28,8 @@ SYSTEM = ("/usr", "/boot", "/efi", "/etc")
 RECOVERY_MARKER = ".spark-ha-recovery"
 #: The master's unit records the mount point of the recovery directory under this key, which systemd ignores.
 RECOVERY_MOUNT_KEY = "X-RecoveryMount"
+#: The installed copy of prepare_disks.py.
+DISK_SCRIPT = "/opt/spark-ha/prepare-disks.py"
 
 #: Match the names of properties whose value is a directory that a daemon writes to, or a file that it reads.
 _WRITTEN = re.compile(
@@ -58,6 +62,8 @@ class Use:
     must_exist: bool = False
     #: The file system must support POSIX ACLs.
     acls: bool = False
+    #: The service starts without this scratch directory if its disk is not mounted.
+    scratch: bool = False
 
 
 def below(path: str, directories: Iterable[str]) -> bool:
@@ -98,7 +104,8 @@ def sandbox(variables: Variables, service: str) -> dict[str, Any]:
     def inside(use: Use, directories: Iterable[str]) -> bool:
         return below(use.path, directories) or below(probed.get(use.path, {}).get("real", ""), directories)
 
-    required = [use.path for use in used if not use.optional]
+    required = [use.path for use in used if not use.optional and not use.scratch]
+    scratch = [PurePosixPath(path) for use in used if use.scratch for path in (use.path, probed.get(use.path, {}).get("real", use.path))]
     # systemd does not resolve symlinks in RequiresMountsFor. If a path leads through a symlink to another file system, add that file
     # system's mount point. The mount point is used instead of the symlink's target, because the target may change with every version.
     linked = [mount for path in required if not below(path, [mount := probed.get(path, {}).get("mount", "/")])]
@@ -112,6 +119,9 @@ def sandbox(variables: Variables, service: str) -> dict[str, Any]:
         writable += TEMPORARY
     return {
         "mounts": list(dict.fromkeys([*required, *linked])),
+        # WantsMountsFor needs systemd 256, so list every possible mount unit. systemd ignores the units that do not exist.
+        "scratch_units": sorted({mount_unit(str(point)) for path in scratch for point in (path, *path.parents) if point.name}),
+        "disk_script": DISK_SCRIPT,
         "writable": list(dict.fromkeys(writable)),
         "protect_home": "read-only" if any(inside(use, HOMES) for use in used) else "true",
         "private_tmp": "false" if shares_tmp else "true",
@@ -196,7 +206,7 @@ def _spark(variables: Variables, service: str) -> Iterator[Use]:
     if service == "master" and (recovery := recovery_directory(variables)):
         yield recovery
     if service in ("worker", "shuffle"):
-        yield from _of(variables, "spark_local_dir", write=True, managed=True)
+        yield from _of(variables, "spark_local_dir", write=True, managed=True, scratch=True)
         yield from _in_environment(variables, "SPARK_LOCAL_DIRS", write=True)
     if service == "worker":
         yield from _applications(variables)

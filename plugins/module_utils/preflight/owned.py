@@ -199,7 +199,8 @@ def _warning(inventory: Inventory, entry: Entry, hosts: list[str]) -> tuple[str,
     name, value = entry.name, entry.value or ""
     if entry.source == "spark_defaults" and name in ARGUMENTS and _differs(inventory, entry, ARGUMENTS[name], hosts):
         return "Masters and workers ignore this property in spark_defaults.", f"set {ARGUMENTS[name]} instead."
-    if entry.source == "spark_defaults" and name.startswith(OF_DAEMONS) and name not in KNOWN_AS and name not in ARGUMENTS:
+    apache = any(inventory.get(host, "spark_daemons") == "apache" for host in hosts)
+    if apache and entry.source == "spark_defaults" and name.startswith(OF_DAEMONS) and name not in KNOWN_AS and name not in ARGUMENTS:
         return (
             "Masters and workers read this property only at their next start.",
             "set it in spark_daemon_properties, where a change restarts them.",

@@ -217,6 +217,8 @@ def _host_problem(use: Use, user: str, facts: Mapping[str, Any]) -> Problem | No
     if path["unmounted"]:
         problem = f"{path['unmounted']} is not mounted, so the service would use the empty directory underneath."
         fix = f"mount {path['unmounted']}. If that file system is no longer in use, remove its entry from {path['expected_by']}."
+        if use.scratch:
+            problem, warning = f"{path['unmounted']} is not mounted, so the worker runs without this scratch directory.", True
     elif use.lasting and below(path["real"], VOLATILE):
         problem = f"The path resolves to {path['real']}, which a reboot or a periodic cleanup deletes."
         fix = "move it to a persistent directory, for example below /var/lib or /opt."

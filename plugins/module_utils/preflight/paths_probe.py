@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import RECOVERY_MARKER, RECOVERY_MOUNT_KEY, below
+from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import expected_mounts, location, mounted, system_text
 
 #: The uid and gid of "nobody". Access tests use them for an account that the roles have not created yet.
 NOBODY = 65534
@@ -29,10 +30,10 @@ def probe(request: Mapping[str, Any], etc: Path = Path("/etc"), mountinfo: Path 
     # Accessing PATH/. triggers any automount. This must happen before the mount table is read.
     for target in real.values():
         os.path.exists(f"{target}/.")  # noqa: PTH110 - Path would drop the dot
-    mounts = _mounts(mountinfo)
-    expected = _expected_mounts(etc)
+    mounts = mounted(mountinfo)
+    expected = expected_mounts(etc)
     found: dict[str, Any] = {
-        "paths": {path: _location(target, mounts, expected) for path, target in real.items()},
+        "paths": {path: location(target, mounts, expected) for path, target in real.items()},
         "denied": {account["user"]: _denied(account, real) for account in accounts},
         "unwritable": {account["user"]: _unwritable(account) for account in accounts},
     }
@@ -44,8 +45,8 @@ def probe(request: Mapping[str, Any], etc: Path = Path("/etc"), mountinfo: Path 
         # Detect a missing mount of the recovery directory. A manual mount is not in /etc/fstab, so also expect the mount point that
         # the previous deployment recorded in the master's unit file.
         unit = etc / "systemd/system/spark-master.service"
-        recorded = dict.fromkeys(re.findall(rf"(?m)^{RECOVERY_MOUNT_KEY}=(.+)", _text(unit)), str(unit))
-        found["paths"][directory] = _location(real[directory], mounts, recorded | expected)
+        recorded = dict.fromkeys(re.findall(rf"(?m)^{RECOVERY_MOUNT_KEY}=(.+)", system_text(unit)), str(unit))
+        found["paths"][directory] = location(real[directory], mounts, recorded | expected)
     return found
 
 
@@ -105,47 +106,6 @@ def _can_enter(account: Mapping[str, Any], directory: str) -> bool:
         pwd.getpwuid(stand_in)
         stand_in = NOBODY
     return not run_as(account["user"], account["group"], ["test", "-x", directory], stand_in).returncode
-
-
-def _text(path: Path) -> str:
-    try:
-        return path.read_text(errors="replace")
-    except OSError:
-        return ""
-
-
-def _unescaped(field: str) -> str:
-    return re.sub(r"\\([0-7]{3})", lambda match: chr(int(match[1], 8)), field)
-
-
-def _mounts(mountinfo: Path) -> dict[str, dict[str, Any]]:
-    """Return the type and the relevant options of each mounted file system by mount point."""
-    found: dict[str, dict[str, Any]] = {"/": {"type": "", "options": []}}
-    for line in _text(mountinfo).splitlines():
-        fields = line.split(" ")
-        kind = fields[fields.index("-") + 1]
-        if kind != "autofs":
-            found[_unescaped(fields[4])] = {"type": kind, "options": [name for name in fields[5].split(",") if name in ("ro", "noexec")]}
-    return found
-
-
-def _expected_mounts(etc: Path) -> dict[str, str]:
-    """Return the configured mount points, each with the file that configures it."""
-    found = {}
-    for fields in map(str.split, _text(etc / "fstab").splitlines()):
-        if len(fields) > 1 and not fields[0].startswith("#") and fields[1].startswith("/"):
-            found[_unescaped(fields[1])] = str(etc / "fstab")
-    for unit in sorted((etc / "systemd/system").glob("*.mount")):
-        found |= dict.fromkeys(re.findall(r"(?m)^Where=(/.*\S)", _text(unit)), str(unit))
-    return found
-
-
-def _location(real: str, mounts: Mapping[str, Mapping[str, Any]], expected: Mapping[str, str]) -> dict[str, Any]:
-    """Return the file system of a resolved path, and the mount point that should hold the path but is not mounted."""
-    mount = max((point for point in mounts if below(real, [point])), key=len)
-    points = {point.rstrip("/"): source for point, source in expected.items()}
-    missing = next((point for point in points if len(point) > len(mount) and below(real, [point])), "")
-    return {"real": real, "mount": mount, **mounts[mount], "unmounted": missing, "expected_by": points[missing] if missing else ""}
 
 
 def _closed_directories(path: str) -> Iterator[str]:

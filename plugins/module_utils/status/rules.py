@@ -244,6 +244,8 @@ def _check_unfinished(probes: Mapping[str, Mapping[str, Any]], found: _Findings)
             f"jobs start more slowly on {_some(stale)}, because Java or Spark's jars have changed since the class data archive was built. "
             "Run ansible-playbook site.yml"
         )
+    if disks := [f"{point} on {name}" for name, probe in probes.items() for point in probe.get("missing_disks", ())]:
+        found.warnings.append(f"these disks are not mounted: {_some(disks)}. Mount them, and run ansible-playbook site.yml")
     outdated: dict[str, list[str]] = {}
     for name, probe in probes.items():
         for unit in probe.get("outdated", ()):
@@ -376,7 +378,9 @@ def _check_workers(
             continue
         if "id" in own and (leader is None or own["id"] in listed):
             why = listed.get(own["id"], {}).get("set_aside")
-            if why:
+            if why and "scratch directory" in why and (host.probe or {}).get("missing_disks"):
+                found.warnings.append(f"the worker on {host.name} gets no work, because it has no scratch disk")
+            elif why:
                 found.problem(
                     "worker_set_aside",
                     host.name,

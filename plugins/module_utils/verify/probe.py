@@ -18,6 +18,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import missing_disks
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import excerpt
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.journal import known_secrets
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import acting_as, text_or_empty
@@ -175,7 +176,8 @@ class Verification:
         warehouse = [request.warehouse] if request.warehouse and self._check_warehouse(spark) and self._check_tables(spark) else []
         if request.worker_unit:
             directories = rules.worker_directories([*request.directories, *warehouse], environment, self.defaults)
-            self._check_directories(spark, "worker", request.worker_unit, directories)
+            missing = missing_disks()  # Preflight and the status report these directories.
+            self._check_directories(spark, "worker", request.worker_unit, [path for path in directories if path not in missing])
         if request.connect_unit and warehouse:
             self._check_directories(account(request.connect_user or spark.name) or spark, "Connect server", request.connect_unit, warehouse)
         return self.found

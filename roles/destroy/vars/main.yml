@@ -19,6 +19,8 @@ _destroy_spark_paths:
   - "{{ cluster_packages_dir }}"
   - /opt/spark-ha/verification.json
   - /opt/spark-ha/s3-verification.json
+  - /opt/spark-ha/disks.json
+  - /opt/spark-ha/prepare-disks.py
   - /opt/spark-ha/connect_probe.py
   - /opt/spark-ha/class_archive.py
   - /opt/spark-ha/class_archive.sh

@@ -9,6 +9,7 @@ _spark_master_pid_file: "/run/{{ _spark_master_name }}/pid"
 _spark_master_watched: >-
   {{ [_spark_master_unit_file, spark_conf_dir ~ '/spark-env.sh']
      + ([sparkd_home ~ '/.artifact.sha256', cluster_master_secret, cluster_sparkd_zookeeper_secret, cluster_sparkd_rest_keys]
+        + [spark_conf_dir ~ '/.master-defaults']
         + ([cluster_web_ca, cluster_master_web_key] if cluster_option.cluster_secure else [])
         + ([cluster_zookeeper_ca, cluster_master_zookeeper_key] if cluster_zookeeper_tls_properties else [])
         if spark_daemons == 'sparkd' else [spark_home ~ '/RELEASE']) }}

@@ -14,7 +14,8 @@ class ActionModule(spark_configuration.ActionModule):
     """Takes the argument `dest`."""
 
     def put_files(self, files: Sequence[Mapping[str, Any]]) -> None:
-        """Save the entries by path."""
+        """Save the entries by path, and report all of them as changed."""
+        self.result["paths"] = [entry["path"] for entry in files]
         Path(self._task.args["dest"]).write_text(json.dumps({entry["path"]: entry for entry in files}))
 
     def _ensure_users(self, files: Sequence[Mapping[str, Any]]) -> None:

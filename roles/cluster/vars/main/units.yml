@@ -1,11 +1,14 @@
 ---
+# The real path and the file system of each configured path, as preflight found them.
+cluster_probed_paths: "{{ __preflight_host.facts.storage.paths | default({}) }}"
+
 # The input of the filter unit_sandbox, which computes the paths that each systemd service may access. An entry is evaluated only if a
 # service uses it.
 # The current play may not have loaded the role that defines a variable, so some entries repeat that role's default.
 # Dictionaries are read with lookup('vars') instead of through cluster_option. In cluster_option, a dictionary becomes undefined as a
 # whole if one of its values refers to a role that is not loaded.
 cluster_unit_variables:
-  probed: "{{ __preflight_host.facts.storage.paths | default({}) }}"
+  probed: "{{ cluster_probed_paths }}"
   cluster_master_secrets_dir: "{{ cluster_master_secrets_dir }}"
   cluster_master_state_dir: "{{ cluster_master_state_dir }}"
   cluster_secure: "{{ cluster_option.cluster_secure }}"

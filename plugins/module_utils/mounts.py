@@ -1,0 +1,70 @@
+"""Find the file system of a path on this host, and detect disks that are not mounted. Changes nothing."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+#: This file lists a worker's directories, and those of their mount points that neither /etc/fstab nor a mount unit configures.
+DISK_RECORD = "/opt/spark-ha/disks.json"
+
+
+def system_text(path: Path) -> str:
+    """Return the text of a file that only root can change, or an empty string if it cannot be read."""
+    try:
+        return path.read_text(errors="replace")
+    except OSError:
+        return ""
+
+
+def _unescaped(field: str) -> str:
+    return re.sub(r"\\([0-7]{3})", lambda match: chr(int(match[1], 8)), field)
+
+
+def mounted(mountinfo: Path) -> dict[str, dict[str, Any]]:
+    """Return the type and the relevant options of each mounted file system by mount point."""
+    found: dict[str, dict[str, Any]] = {"/": {"type": "", "options": []}}
+    for line in system_text(mountinfo).splitlines():
+        fields = line.split(" ")
+        kind = fields[fields.index("-") + 1]
+        if kind != "autofs":
+            found[_unescaped(fields[4])] = {"type": kind, "options": [name for name in fields[5].split(",") if name in ("ro", "noexec")]}
+    return found
+
+
+def expected_mounts(etc: Path) -> dict[str, str]:
+    """Return the configured mount points, each with the file that configures it."""
+    found = dict.fromkeys(disk_record()["mounts"], DISK_RECORD)
+    for fields in map(str.split, system_text(etc / "fstab").splitlines()):
+        if len(fields) > 1 and not fields[0].startswith("#") and fields[1].startswith("/"):
+            found[_unescaped(fields[1])] = str(etc / "fstab")
+    for unit in sorted((etc / "systemd/system").glob("*.mount")):
+        found |= dict.fromkeys(re.findall(r"(?m)^Where=(/.*\S)", system_text(unit)), str(unit))
+    return found
+
+
+def location(real: str, mounts: Mapping[str, Mapping[str, Any]], expected: Mapping[str, str]) -> dict[str, Any]:
+    """Return the file system of a resolved path, and the mount point that should hold the path but is not mounted."""
+    mount = max((point for point in mounts if Path(real).is_relative_to(point)), key=len)
+    points = {point.rstrip("/"): source for point, source in expected.items()}
+    missing = next((point for point in points if len(point) > len(mount) and Path(real).is_relative_to(point)), "")
+    return {"real": real, "mount": mount, **mounts[mount], "unmounted": missing, "expected_by": points.get(missing or mount, "")}
+
+
+def disk_record() -> dict[str, Any]:
+    """Return the content of DISK_RECORD. Its lists are empty if the file is missing or invalid."""
+    try:
+        record = json.loads(system_text(Path(DISK_RECORD)).removeprefix("\ufeff"))
+        return {name: list(record.get(name, ())) for name in ("directories", "mounts")}
+    except (ValueError, TypeError, AttributeError):
+        return {"directories": [], "mounts": []}
+
+
+def missing_disks(etc: Path = Path("/etc"), mountinfo: Path = Path("/proc/self/mountinfo")) -> dict[str, str]:
+    """Map each directory of the worker whose disk is not mounted to the empty mount point."""
+    paths, mounts, expected = [entry["path"] for entry in disk_record()["directories"]], mounted(mountinfo), expected_mounts(etc)
+    return {path: point for path in paths if (point := location(os.path.realpath(path), mounts, expected)["unmounted"])}
