@@ -14,9 +14,10 @@ from typing import Any
 
 from ansible.utils.display import Display
 
+from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import endpoint
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import names, pem, plan
-from ansible_collections.spark_ha.standalone.plugins.module_utils.client import access, credentials, settings, tokens
+from ansible_collections.spark_ha.standalone.plugins.module_utils.client import access, credentials, routes, settings, tokens
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
     artifacts,
@@ -96,6 +97,7 @@ class ActionModule(HostAction):
             files |= {"connect.token": f"{connect_settings.token(granted.connect)}\n".encode()} if secure else {}
         files |= self._connectors(properties) if submits else {}
         computed = {"properties": properties, "files": [*files, *templates], "python": python, "packages": packages}
+        computed |= self._routes()
         return files | {template: self.render(f"client/{template}.j2", **computed).encode() for template in templates}
 
     def _connectors(self, properties: Mapping[str, str]) -> dict[str, bytes]:
@@ -110,6 +112,24 @@ class ActionModule(HostAction):
             "connectors.sh": self.render("client/connectors.sh.j2", jars=part["jars"], repositories=list(urls)).encode(),
             "connectors.conf": self.render("client/spark-defaults.conf.j2", properties=properties).encode(),
         }
+
+    def _routes(self) -> dict[str, Any]:
+        variables, masters = self.variables, []
+        route = variables["client_route"]
+        if route != "direct" and variables["spark_daemons"] != "sparkd":
+            raise ValueError(f"client_route is {route}, which requires sparkd. Set it to direct, and submit from the cluster's network.")
+        if route == "public" and not variables["cluster_secure"]:
+            Display().warning("client_route is public, but an open cluster does not encrypt the token. Use tunnel, or set cluster_secure.")
+        if route != "public" and variables["client_addresses"]:
+            Display().warning(f"client_addresses is ignored, because client_route is {route}. To use it, set client_route to public.")
+        for host in variables["cluster_masters"]:
+            given = self.task_vars["hostvars"][host]
+            rest, web = (endpoint(host, given, port) for port in ("spark_rest_port", "spark_master_webui_port"))
+            address, port, user = (
+                str(given.get(f"ansible_{name}") or "") if route != "direct" else "" for name in ("host", "port", "user")
+            )
+            masters.append(routes.Master(host, rest, web, address or host, port, user))
+        return dict(routes.routes(masters, route, variables["client_addresses"], variables["client_tunnel_port"]))
 
     def _access(self, name: str) -> access.Access:
         """Return the bundle's role and secrets. They depend on the deployed users, because the inventory may be outdated."""

@@ -112,3 +112,14 @@ def test_a_bundle_names_the_deployed_python_packages(tmp_path: Path) -> None:
     variables = {"PATH": "/usr/bin:/bin", "PYSPARK_PYTHON": sys.executable, "PYTHONPATH": str(tmp_path)}
     done = subprocess.run(["bash", "-c", script, "bash", bundle], env=variables, capture_output=True, text=True, check=True)
     assert done.stdout.split() == [sys.executable, f"{tmp_path}/python3"] and "pandas==2.3.3" in done.stderr
+
+
+def test_a_bundle_connects_through_public_addresses_or_tunnels(tmp_path: Path) -> None:
+    deploy(tmp_path)
+    code, output = play(tmp_path, client_route="public", client_addresses={"down": "203.0.113.1", "m": "gateway.example:443"})
+    assert code == 0 and "does not encrypt" in output, output
+    assert environment(tmp_path / "bundle")["SPARKD_CONNECT_TO"] == "down:6066=203.0.113.1:6066,m:6066=gateway.example:443"
+    assert play(tmp_path, client_route="tunnel")[0] == 0
+    files, routes = contents(tmp_path / "bundle"), b"SPARKD_CONNECT_TO=down:6066=127.0.0.1:16066,m:6066=127.0.0.1:16068"
+    assert routes in files["env.sh"] and routes in files["sparkd-proxy.service"]
+    assert b"-L 127.0.0.1:16068:m:6066 -L 127.0.0.1:16069:m:8080 m\n" in files["README.md"]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import http.client
 import select
+import socket
 import ssl
 import threading
 import time
@@ -18,6 +19,13 @@ TLS_REQUIRED = "This port requires TLS, so the credentials were not sent. Set SP
 Address = tuple[str, int]
 
 _plain_until: dict[Address, float] = {}
+
+
+def routed(connection: http.client.HTTPConnection, via: Address | None) -> http.client.HTTPConnection:
+    """Make a connection open its socket to `via`. The Host header and the certificate check still use the master's name."""
+    if via:
+        connection._create_connection = lambda _, *options: socket.create_connection(via, *options)  # type: ignore[attr-defined]
+    return connection
 
 
 def requires_tls(address: Address, connect_timeout_s: float, timeout_s: float) -> bool:

@@ -16,6 +16,7 @@ from pathlib import Path
 from urllib.parse import quote, urlencode
 
 from ..core.uploads import is_inside, size_text
+from .connections import routed
 from .rest import CONNECT_TIMEOUT_S, PREFIX, RELAY_TIMEOUT_S, Client, ClientError, Refused, user_header
 from .uploads import CHUNK, PROGRESS_S
 
@@ -42,6 +43,7 @@ class _Download(io.RawIOBase):
         client = self._client
         client.driver(self._id)  # This finds the leader, and checks that the token may be sent to its port.
         connection = client.tls.take(client.leader, CONNECT_TIMEOUT_S) if client.tls else http.client.HTTPConnection(*client.leader)
+        routed(connection, client.routes.get(client.leader))
         self._connection.callback(connection.close)
         connection.timeout = self._timeout_s
         path = route(self._id, path=self._name, offset=self._offset, attempt=self._attempt)

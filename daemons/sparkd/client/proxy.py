@@ -16,7 +16,7 @@ import json
 import logging
 import ssl
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import ip_address
 from urllib.parse import urlsplit
@@ -78,7 +78,15 @@ class UpstreamResponse:
 class Proxy:
     """Forwards requests to the leader among the REST addresses in `masters`, and adds `token` to each request."""
 
-    def __init__(self, masters: Sequence[Address], token: Token, patience_s: float = PATIENCE_S, tls: ssl.SSLContext | None = None) -> None:
+    def __init__(
+        self,
+        masters: Sequence[Address],
+        token: Token,
+        patience_s: float = PATIENCE_S,
+        tls: ssl.SSLContext | None = None,
+        routes: Mapping[Address, Address] | None = None,
+    ) -> None:
+        self.routes = dict(routes or {})
         self.tls = tls
         self.masters = tuple(masters)
         self.token = token
@@ -130,7 +138,7 @@ class Proxy:
                     if (
                         not self.tls
                         and self.token.header()
-                        and await asyncio.to_thread(requires_tls, address, CONNECT_TIMEOUT_S, PROBE_TIMEOUT_S)
+                        and await asyncio.to_thread(requires_tls, self.routes.get(address, address), CONNECT_TIMEOUT_S, PROBE_TIMEOUT_S)
                     ):
                         return _error(400, f"{address[0]}:{address[1]}: {TLS_REQUIRED}")
                 except (OSError, http.client.HTTPException) as error:
@@ -168,6 +176,8 @@ class Proxy:
             if request.transport is None:  # The client has disconnected, so a later leader must not receive its submission.
                 break
             pause = min(0.5, pause * 1.5)
+        if last is not None and why:
+            log.warning("event=no_leader reached=standby unreachable=%r", why)
         if last is not None and request.path.startswith(STATUS_PATH):
             # A standby's response has a submissionId but no driverState. Airflow would fail the task, although the driver keeps running.
             return _error(503, f"Current state is not alive: no master became the leader within {self.patience_s:g} s.")
@@ -186,11 +196,14 @@ class Proxy:
         headers = {name: value for name, value in request.headers.items() if name.lower() not in dropped}
         headers.pop("Authorization", None)
         headers.update(self.token.header())
-        host = f"[{address[0]}]" if ":" in address[0] else address[0]
+        host, port = self.routes.get(address, address)
+        host = f"[{host}]" if ":" in host else host
         from yarl import URL
 
-        url = URL(f"{'https' if self.tls else 'http'}://{host}:{address[1]}{request.raw_path}", encoded=True)
-        async with self._session.request(request.method, url, headers=headers, data=body or None, allow_redirects=False) as response:
+        url = URL(f"{'https' if self.tls else 'http'}://{host}:{port}{request.raw_path}", encoded=True)
+        async with self._session.request(
+            request.method, url, headers=headers, data=body or None, allow_redirects=False, server_hostname=address[0] if self.tls else None
+        ) as response:
             data = await response.read()
             kept = {name: value for name, value in response.headers.items() if name.lower() not in HOP}
             return UpstreamResponse(response.status, kept, data)

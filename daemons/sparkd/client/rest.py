@@ -27,7 +27,7 @@ from ..config.files import FileProblem, secret
 from ..config.values import endpoint, token_key
 from ..util.http_headers import USER_HEADER
 from ..util.tls import client_context
-from .connections import TLS_REQUIRED, TlsConnections, requires_tls, tls_advice
+from .connections import TLS_REQUIRED, TlsConnections, requires_tls, routed, tls_advice
 
 if TYPE_CHECKING:
     from .uploads import Uploads
@@ -134,6 +134,19 @@ def addresses(text: str, port: int = REST_PORT) -> tuple[Address, ...]:
     return tuple(dict.fromkeys(found))
 
 
+def _routes(text: str) -> dict[Address, Address]:
+    """Parse SPARKD_CONNECT_TO into the address to connect to for each master. Raises ClientError."""
+    routes = {}
+    for item in filter(None, map(str.strip, text.split(","))):
+        name, _, target = item.partition("=")
+        master = endpoint(_without_scheme(name.strip()), REST_PORT)
+        via = endpoint(target.strip(), master[1]) if master else None
+        if not master or not via or not via[1]:
+            raise ClientError(f"SPARKD_CONNECT_TO: {item!r} is not valid; expected MASTER=ADDRESS, such as h1:6066=127.0.0.1:16066")
+        routes[master] = via
+    return routes
+
+
 def _without_scheme(url: str) -> str:
     return url.removeprefix("https://" if url.startswith("https://") else "http://").rstrip("/")
 
@@ -161,20 +174,22 @@ def request(
     headers: Mapping[str, str] | None = None,
     timeout_s: float = ANSWER_TIMEOUT_S,
     tls: TlsConnections | None = None,
+    via: Address | None = None,
 ) -> Answer:
     """Send a request to one master, over TLS if `tls` is given. `body` is a JSON value, or an iterator of bytes.
 
+    `via` is the public address or the tunnel through which the master is reached.
     Without `tls`, a request with an Authorization header is not sent to a port that requires TLS. The result then has status 400.
     Raises OSError, http.client.HTTPException, or ValueError if the response is not JSON.
     """
     connect_timeout_s = min(CONNECT_TIMEOUT_S, timeout_s)
-    if not tls and "authorization" in map(str.lower, headers or {}) and requires_tls(address, connect_timeout_s, timeout_s):
+    if not tls and "authorization" in map(str.lower, headers or {}) and requires_tls(via or address, connect_timeout_s, timeout_s):
         return Answer(400, {"error": TLS_REQUIRED})
     connection = tls.take(address, connect_timeout_s) if tls else http.client.HTTPConnection(*address, timeout=connect_timeout_s)
     reusable = False
     try:
         if connection.sock is None:
-            connection.connect()
+            routed(connection, via).connect()
         assert isinstance(connection.sock, socket.socket)  # noqa: S101 for mypy
         connection.sock.settimeout(timeout_s)
         data = body if body is None or isinstance(body, Iterator) else json.dumps(body).encode()
@@ -265,6 +280,7 @@ class Client:
         rpc: Sequence[Address] = (),
         elsewhere: str = "",
         tls: ssl.SSLContext | None = None,
+        routes: Mapping[Address, Address] | None = None,
     ) -> None:
         """Create a client for the REST addresses in `masters`.
 
@@ -274,7 +290,11 @@ class Client:
         elsewhere: advice on how to configure the masters. Pass it if the user configured none and `masters` is only a default address.
         A refused connection then fails immediately, and the error includes this advice.
         tls: the context for HTTPS. It applies to all masters, so a standby's response cannot make the client send its token unencrypted.
+        routes: the public address or the tunnel of each master that cannot be reached by its name.
         """
+        self.routes = dict(routes or {})
+        self._named: dict[Address, Address | None] = {}  # The leader that each standby named in its last response of the latest `call`.
+        self._unreachable: dict[Address, str] = {}  # The error of each master whose last attempt got no response.
         self.tls = TlsConnections(tls) if tls else None
         if self.tls:
             weakref.finalize(self, self.tls.close)
@@ -307,7 +327,7 @@ class Client:
         errors: dict[Address, str] = {}
         rpc_ports = _RpcPorts(self.rpc)
         self._outcome_unknown = False
-        self._tls_failures = set()
+        self._tls_failures, self._named = set(), {}
         while True:
             order = self._order()
             for number, address in enumerate(order):
@@ -357,7 +377,7 @@ class Client:
 
     def _send(self, method: str, path: str, body: object, address: Address, timeout_s: float) -> Answer:
         headers = self.token.header() | (user_header() if method == "POST" else {})
-        answer = request(address, method, PREFIX + path, body, headers, timeout_s, self.tls)
+        answer = request(address, method, PREFIX + path, body, headers, timeout_s, self.tls, self.routes.get(address))
         advice = self.token.clock_advice(str(answer.body)) if answer.status in (401, 403) else ""
         return Answer(answer.status, {"error": advice}) if advice else answer
 
@@ -376,6 +396,7 @@ class Client:
 
         Return the leader's response, or None if no leader responded. Raises Refused.
         """
+        self._named.pop(address, None)
         try:
             answer = send(address, timeout_s)
         except (OSError, http.client.HTTPException, ValueError) as error:
@@ -387,10 +408,12 @@ class Client:
                 errors.setdefault(address, "timed out")  # An earlier error is more informative than a timeout.
             else:
                 errors[address] = _describe_error(error)
+            self._unreachable[address] = errors[address]
             if address == self._leader:
                 self._leader = None
             return None
         self._reached.add(address)
+        self._unreachable.pop(address, None)
         if answer.status < 300:
             self._leader = address
             return answer
@@ -405,7 +428,7 @@ class Client:
             )
         errors[address] = text or "HTTP 503"
         self._outcome_unknown |= isinstance(answer.body, dict) and bool(answer.body.get("uncertain"))
-        leader = named_leader(answer.body)
+        leader = self._named[address] = named_leader(answer.body)
         if address == self._leader:
             self._leader = None
         if leader and leader != address and leader not in errors and hops:
@@ -420,7 +443,16 @@ class Client:
             advice = "Check the masters and their state store. To wait longer, pass --patience TIME or --patience forever"
             if unproven := [address for address in self.masters if address not in self._reached]:
                 advice += f". If no master should be at {_listed(unproven)}, correct --masters"
-        return f"no leader responded within {self.patience_s:g} s: {_joined(errors)}. {advice}"
+        failed = [master for master in self.routes if master in self._unreachable]
+        route = "".join(f". SPARKD_CONNECT_TO maps {_listed([master])} to {_listed([self.routes[master]])}" for master in failed)
+        for standby, leader in list(self._named.items()):
+            if leader and leader != standby and leader in self._unreachable:
+                advice = (
+                    f"The standby {_listed([standby])} reports that the leader is {_listed([leader])}, which this client cannot reach "
+                    f"({self._unreachable[leader]}). If that master is running, open its port or a tunnel to it: "
+                    "a client must be able to reach every master. playbooks/client.yml configures this with client_route"
+                )
+        return f"no leader responded within {self.patience_s:g} s: {_joined(errors)}{route}. {advice}"
 
     # --- API operations --------------------------------------------------------------------------------------
 
@@ -648,9 +680,10 @@ def connect(masters: str, environ: Mapping[str, str], token_file: str = "", pati
 
         advice = read_access_hint(Path(path))
         raise ClientError(f"{'--token-file' if token_file else 'SPARKD_TOKEN_FILE'}: {error}{f'; {advice}' if advice else ''}") from None
-    hosts = {host for host, _ in found}
+    routes = _routes(environ.get("SPARKD_CONNECT_TO", ""))
+    hosts = {address[0] for address in found if address not in routes}
     rpc = [address for address in _rpc_addresses(text, environ) if address[0] in hosts]
-    return Client(found, token, patience_s, _print_notice, rpc, elsewhere, _tls_context(text, ca_file, environ))
+    return Client(found, token, patience_s, _print_notice, rpc, elsewhere, _tls_context(text, ca_file, environ), routes)
 
 
 def _print_notice(text: str) -> None:

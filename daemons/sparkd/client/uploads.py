@@ -198,7 +198,8 @@ class Uploads(contextlib.ExitStack):
 
         headers = client.token.header() | user_header() | {"Content-Length": str(size)}
         try:
-            answer = request(client.leader, "PUT", f"{PREFIX}/uploads/{digest}", chunks(), headers, 2 * ANSWER_TIMEOUT_S, client.tls)
+            via = client.routes.get(client.leader)
+            answer = request(client.leader, "PUT", f"{PREFIX}/uploads/{digest}", chunks(), headers, 2 * ANSWER_TIMEOUT_S, client.tls, via)
         except (OSError, http.client.HTTPException, ValueError) as error:
             return f"The upload of {name} was interrupted: {error}."
         if answer.status == 422:

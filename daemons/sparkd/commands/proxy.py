@@ -42,7 +42,7 @@ def run(argv: list[str]) -> int:
     if listen is None or not is_loopback(listen[0]):
         raise UsageError(f"--listen {args.listen!r}: expected a loopback address and a port, such as 127.0.0.1:6066")
     client = create_client(args)
-    if listen in client.masters:
+    if listen in (client.routes.get(master, master) for master in client.masters):
         raise UsageError(
             f"--listen {args.listen}: the proxy would forward to itself; pass the masters with --masters, or listen on another port"
         )
@@ -52,7 +52,7 @@ def run(argv: list[str]) -> int:
         stop, ready = asyncio.Event(), asyncio.Event()
         for number in (signal.SIGINT, signal.SIGTERM):
             asyncio.get_running_loop().add_signal_handler(number, stop.set)
-        proxy = Proxy(client.masters, client.token, args.patience, client.tls.context if client.tls else None)
+        proxy = Proxy(client.masters, client.token, args.patience, client.tls.context if client.tls else None, client.routes)
         work = asyncio.ensure_future(serve(proxy, *listen, ready, stop))
         started = asyncio.ensure_future(ready.wait())
         await asyncio.wait({work, started}, return_when=asyncio.FIRST_COMPLETED)

@@ -5,5 +5,8 @@ client_name: "{{ lookup('ansible.builtin.env', 'USER') or 'client' }}"
 client_role: operator # An operator can submit and kill applications.
 # Directory of the bundle on the controller, which is created with mode 0700.
 client_dir: "{{ cluster_output_dir }}/clients/{{ cluster_name }}-{{ client_name }}"
+client_route: direct # Whether sparkd commands reach the masters by their names (direct), at public addresses, or through ssh tunnels.
+client_addresses: {} # For the route public, each master's HOST or HOST:PORT by inventory name. The default is the master's ansible_host.
+client_tunnel_port: 16066 # For the route tunnel, the first local port. Each master uses two ports.
 client_host_names: [] # Names and IP addresses of the client's machine, for the certificate of its drivers' web UIs (secure clusters only).
 client_spark_defaults: {} # Additional properties for the bundle's spark-defaults.conf.

@@ -20,6 +20,18 @@ argument_specs:
         description: Directory of the bundle on the controller, which is created with mode 0700. An existing bundle is updated.
         type: path
         default: !unsafe "{{ cluster_output_dir }}/clients/{{ cluster_name }}-{{ client_name }}"
+      client_route:
+        description: Whether sparkd commands reach the masters by their names (direct), at public addresses, or through ssh tunnels.
+        choices: [direct, public, tunnel]
+        default: direct
+      client_addresses:
+        description: For the route public, each master's HOST or HOST:PORT by inventory name. The default is the master's ansible_host.
+        type: dict
+        default: {}
+      client_tunnel_port:
+        description: For the route tunnel, the first local port. Each master uses two ports.
+        type: int
+        default: 16066
       client_host_names:
         description: Names and IP addresses of the client's machine, for the certificate of its drivers' web UIs (secure clusters only).
         type: list

@@ -2,4 +2,3 @@
 _client_rest_masters: >-
   {{ cluster_masters | spark_ha.standalone.endpoints(hostvars, 'spark_rest_port')
      | map('regex_replace', '^', 'https://' if cluster_option.cluster_secure else '') | join(',') }}
-_client_web_endpoints: "{{ cluster_masters | spark_ha.standalone.endpoints(hostvars, 'spark_master_webui_port') }}"

@@ -349,3 +349,12 @@ def test_a_driver_is_followed_through_a_failover() -> None:
 
 def test_request_ids_differ() -> None:
     assert len({new_request_id() for _ in range(100)}) == 100
+
+
+def test_a_client_that_reaches_only_a_standby_names_the_leader() -> None:
+    with Masters(2) as masters:
+        masters.lead(1)
+        standby, leader = masters.addresses
+        with pytest.raises(ClientError, match=f"the leader is 127.0.0.1:{leader[1]}, which this client cannot reach") as caught:
+            Client([standby], patience_s=1, routes={leader: closed_port()}).drivers()
+    assert "state store" not in str(caught.value)

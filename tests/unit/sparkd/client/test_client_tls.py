@@ -144,3 +144,19 @@ def test_leader_pid_uses_the_credentials_in_cluster_json(
     path.write_text(json.dumps({"masters": listed, "token_key_file": environ["SPARKD_TOKEN_FILE"], "ca_file": environ["SPARKD_CA_FILE"]}))
     assert cli.run(["state", "--leader-pid", str(path)]) == 0
     assert capsys.readouterr().out == "101\n"
+
+
+def test_a_route_changes_the_address_but_not_the_verified_name(secure: SecureWeb, environ: dict[str, str]) -> None:
+    files = TlsFiles(secure.ca.file, secure.ca.issue("named", ["m1.invalid"]))
+    with Masters(1, open_to_all=False, token_key=KEY, tls=files) as masters:
+        environ["SPARKD_CONNECT_TO"] = f"m1.invalid:6066={masters.text}, m2.invalid={masters.text}"
+        client, wrong = (connect(name, environ, patience_s=10) for name in ("m1.invalid", "m2.invalid"))
+        assert client.submit(COMMAND, "r1")
+        with pytest.raises(ClientError, match="mismatch"):
+            wrong.drivers()
+        for each, status in ((client, 200), (wrong, 502)):
+            with proxy(each.masters, token=each.token, tls=each.tls.context, routes=each.routes) as address:
+                assert create(address).status == status
+        assert len(masters[0].submitted) == 2
+    with pytest.raises(ClientError, match="SPARKD_CONNECT_TO: 'm1' is not valid"):
+        connect("m1", {"SPARKD_CONNECT_TO": "m1"})

@@ -33,13 +33,13 @@ CREATE = {
 
 @contextmanager
 def proxy(
-    masters: list[Address], patience_s: float = 10.0, token: Token | None = None, tls: ssl.SSLContext | None = None
+    masters: list[Address], patience_s: float = 10.0, token: Token | None = None, tls: ssl.SSLContext | None = None, **options: Any
 ) -> Iterator[Address]:
     """Run a proxy on a background event loop and yield its address."""
     loop = asyncio.new_event_loop()
     stop, ready = asyncio.Event(), asyncio.Event()
     address = closed_port()
-    work = serve(Proxy(masters, token or Token(key=KEY), patience_s, tls), *address, ready, stop)
+    work = serve(Proxy(masters, token or Token(key=KEY), patience_s, tls, **options), *address, ready, stop)
     thread = threading.Thread(target=loop.run_until_complete, args=(work,), daemon=True)
     thread.start()
     asyncio.run_coroutine_threadsafe(ready.wait(), loop).result(10)
