@@ -1,20 +1,18 @@
 ---
 # An example inventory for real hosts. To use it:
 #   1. Copy this directory: cp -r inventory/example inventory/mine
-#   2. Replace the hosts. If you delete a host, delete it from every group.
+#   2. Replace the names and addresses here, and the login in group_vars/all/main.yml.
 #   3. Run: ansible-playbook -i inventory/mine site.yml
-# Three hosts are enough. inventory/lab/hosts.yml shows how to distribute the services over three hosts.
 # The master URL, the ZooKeeper connect string, conf/workers, zoo.cfg and /etc/hosts are all computed from the groups below.
 all:
   hosts:
     # The hosts reach each other by their inventory names (cluster_address). The controller connects to ansible_host.
-    # If ansible_host is an IPv4 address, it is also written to /etc/hosts. Set cluster_ip if the hosts use another network between them.
+    # The names resolve to ansible_host if the host has that address, and otherwise to the host's default address (see docs/cloud.md).
+    # Set cluster_ip if the hosts use another network between them.
     # Replace these example addresses with your own.
     spark-a: {ansible_host: 192.0.2.11}
     spark-b: {ansible_host: 192.0.2.12}
     spark-c: {ansible_host: 192.0.2.13}
-    spark-d: {ansible_host: 192.0.2.14}
-    spark-e: {ansible_host: 192.0.2.15}
 
 # The ZooKeeper ensemble needs 1, 3 or 5 hosts. Two hosts are rejected, because losing either one stops the ensemble. Four hosts cause a
 # warning, because they tolerate no more failures than three.
@@ -31,21 +29,23 @@ zookeeper:
 spark_masters:
   hosts:
     spark-a: {}
-    # Ports can be set per host. Clients, workers and web UI links use them automatically.
-    spark-b: {spark_master_port: 7078, spark_master_webui_port: 8090}
+    spark-b: {}
 
-# A host can be in several groups. Here spark-c runs both a ZooKeeper server and a worker.
+# A host can be in several groups. A worker offers all cores, and all memory except 1 GiB. Before you run heavy jobs, lower that on hosts
+# with other services (see docs/hosts.md). Resources and ports can be set per host, here or in host_vars/NAME.yml:
+#   spark-c: {spark_worker_cores: 16, spark_worker_memory: 56g, spark_worker_webui_port: 8181}
 spark_workers:
   hosts:
+    spark-a: {}
+    spark-b: {}
     spark-c: {}
-    spark-d: {}  # host_vars/spark-d.yml sets this worker's cores and memory.
 
 # Users and schedulers submit applications from these hosts. They get Spark, its configuration and the login profile, but run no daemon.
-spark_clients:
-  hosts:
-    spark-e: {}
+# spark_clients:
+#   hosts:
+#     spark-d: {ansible_host: 192.0.2.14}
 
 # These hosts run a Spark Connect server (Spark 4 or later). See docs/spark-connect.md.
 # spark_connect:
 #   hosts:
-#     spark-e: {}
+#     spark-c: {}

@@ -114,8 +114,7 @@ def test_groups_of_the_example() -> None:
     assert groups("example") == {
         "zookeeper": ["spark-a", "spark-b", "spark-c"],
         "spark_masters": ["spark-a", "spark-b"],
-        "spark_workers": ["spark-c", "spark-d"],
-        "spark_clients": ["spark-e"],
+        "spark_workers": ["spark-a", "spark-b", "spark-c"],
     }
 
 
@@ -142,7 +141,8 @@ def test_single_host_needs_no_ensemble(tmp_path: Path) -> None:
 
 
 def test_a_per_host_port_is_in_the_master_url_of_all_hosts(tmp_path: Path) -> None:
-    hosts = computed("example", tmp_path)
+    (tmp_path / "more.ini").write_text("spark-b spark_master_port=7078\n[spark_clients]\nspark-e\n")
+    hosts = computed("example", tmp_path, "-i", str(tmp_path / "more.ini"))
     assert {values["cluster_master_url"] for values in hosts.values()} == {"spark://spark-a:7077,spark-b:7078"}
     assert hosts["spark-b"]["spark_master_port"] == 7078
     assert [host for host, values in hosts.items() if not values["cluster_has_spark"]] == []
