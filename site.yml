@@ -32,6 +32,16 @@
     - name: Validate the hosts
       ansible.builtin.import_role: {name: preflight, tasks_from: hosts, rolespec_validate: false}
 
+- name: Test the network
+  hosts: "{{ lookup('spark_ha.standalone.catalogue', 'cluster_hosts') }}:!preflight_without_python"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  max_fail_percentage: 0
+  tasks:
+    - name: Test the connections between the hosts
+      ansible.builtin.import_role: {name: preflight, tasks_from: network, rolespec_validate: false}
+
 # Preflight creates this group if the security settings change. Old daemons must not read the new files, so they stop first.
 - name: Stop the cluster to change its security settings
   hosts: switching_security

@@ -61,6 +61,16 @@
     - name: Find the existing hosts
       ansible.builtin.import_role: {name: add_workers, tasks_from: existing, rolespec_validate: false}
 
+- name: Test the network
+  hosts: add_workers_hosts:!preflight_without_python
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  max_fail_percentage: 0
+  tasks:
+    - name: Test the connections between the hosts
+      ansible.builtin.import_role: {name: preflight, tasks_from: network, rolespec_validate: false}
+
 - name: Update host names
   hosts: add_workers_hosts:!preflight_without_python
   gather_facts: false

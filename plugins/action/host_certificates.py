@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import json
 import shlex
 from datetime import UTC, datetime
 from urllib.parse import urlsplit
@@ -66,6 +67,8 @@ class ActionModule(HostAction):
         facts = {name: self.task_vars.get("ansible_facts", {}).get(name) for name in ("default_ipv4", "hostname")}
         (peer,) = cluster_peers({"all": [host], "spark_workers": [host]}, {host: {**addresses, "ansible_facts": facts}})
         optional = [*peer["names"], peer["ip"], self._optional("spark_public_dns"), "localhost", "127.0.0.1"]
+        # Behind NAT, peer["ip"] is the public address, and the hosts use the address that preflight selected.
+        optional.append(json.loads(variables["cluster_layout"].get("addresses", "{}")).get(host, ""))
         local = []
         if variables["cluster_is_zookeeper"]:
             optional.append(self._optional("zookeeper_client_address"))

@@ -43,11 +43,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         if arguments.pop("from_inventory", False):
             if "profiles" not in variables.get("__preflight_inventory", {}):
                 raise AnsibleActionFail("The inventory has not been validated. Run the role preflight with tasks_from: inventory first.")
-            required = requirements_of(variables["__preflight_inventory"], self._task.delegate_to or variables["inventory_hostname"])
+            host = self._task.delegate_to or variables["inventory_hostname"]
+            required = requirements_of(variables["__preflight_inventory"], host)
+            layout = {"layout": {**required["layout"], "host": host}} if "layout" in required else {}
             if arguments.get("security_only"):
-                arguments, required = {"security": required["security"]}, {}
+                arguments, required = {"security": required["security"], **layout}, {}
             else:
-                arguments = probe_arguments(required)
+                arguments = probe_arguments(required) | layout
         try:
             if required:
                 variables = self._measure_with_python(required, arguments, variables, result)

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping
 from typing import Any
 
 from ansible.utils.display import Display
 
-from ansible_collections.spark_ha.standalone.plugins.filter.cluster_peers import cluster_peers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import applications as preflight_applications
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connect as preflight_connect
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
     connectors,
     foreign,
     launcher,
+    layout,
     port_ranges,
     reachability,
     security,
@@ -27,6 +28,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import requirements_of
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.layout_hosts import layout_hosts
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_probes
 
 display = Display()
@@ -42,7 +44,7 @@ class ActionModule(DocumentedAction):
 
         The result's key ``fragile`` lists the hosts whose Apache Spark worker cannot be restarted without killing executors.
         ``switch`` is true if the run must stop the cluster to change its security settings, and ``stops_zookeeper`` if that includes the
-        ensemble. ``replaces_ssh_keys`` is true if the switch turns separate users on.
+        ensemble. ``replaces_ssh_keys`` is true if the switch turns separate users on. ``layout`` is the value of cluster_layout.
         """
         result: dict[str, Any] = {}
         probes = host_probes(variables)
@@ -56,7 +58,7 @@ class ActionModule(DocumentedAction):
             accepted = args["accept_application_loss"] or needs.get(variables["inventory_hostname"], {}).get("accept_application_loss")
             limits = preflight_measured.Limits(args["min_memory_mb"], args["min_disk_mb"], args["max_clock_skew_s"])
             problems = preflight_measured.judge(needs, remaining, limits, planned["lines"])
-            problems += system.evaluate(needs, remaining, _firewall_addresses(remaining, variables))
+            problems += system.evaluate(needs, remaining)
             problems += preflight_applications.judge(needs, remaining, bool(accepted))
             probed = {host: probe for host, probe in remaining.items() if "facts" in probe and host in needs}
             problems += [
@@ -70,6 +72,8 @@ class ActionModule(DocumentedAction):
             # The missing variable also causes other problems, whose advice would mislead.
             if forgotten := security_switch.forgotten(needs, _excluded_masters(variables) | _probed_masters(variables) | facts):
                 return _report(forgotten, probes)
+            result["layout"], conflicts = _layout(variables, needs, probed)
+            problems += conflicts
             switch = security_switch.find(needs, _probed_masters(variables) | facts)
             if switch:
                 problems += security_switch.check(switch, needs, facts, _scope(needs, remaining, variables, bool(accepted)))
@@ -117,11 +121,17 @@ def _scope(needs: Mapping[str, Any], probes: Mapping[str, Any], variables: Mappi
     return security_switch.Run([host for host in needs if host not in probes], tagged, accepted)
 
 
-def _firewall_addresses(probes: Mapping[str, Mapping[str, Any]], variables: Mapping[str, Any]) -> list[str]:
-    """Return the IP addresses of the cluster's hosts if a host has an active firewall."""
-    if not any(probe.get("survey", {}).get("firewall") for probe in probes.values()):
-        return []
-    return list(dict.fromkeys(peer["ip"] for peer in cluster_peers(variables["groups"], variables["hostvars"]) if peer["ip"]))
+def _layout(
+    variables: Mapping[str, Any], needs: Mapping[str, Any], probed: Mapping[str, Any]
+) -> tuple[dict[str, str], list[preflight_model.Problem]]:
+    """Return the value of cluster_layout and its problems, and display the addresses that differ from ansible_host."""
+    facts = _excluded_masters(variables) | _probed_masters(variables) | {host: probe["facts"] for host, probe in probed.items()}
+    masters = [facts[host].get("layout", {}) for host in sorted(variables["groups"].get("spark_masters", ())) if host in facts]
+    hosts = list(layout_hosts(variables, needs, probed))
+    selected = layout.addresses(hosts, masters)
+    for note in layout.notes(hosts, selected):
+        display.display(note)
+    return {**layout.order(masters), "addresses": json.dumps(selected)}, layout.problems(hosts, selected)
 
 
 def _report(problems: list[preflight_model.Problem], hosts: Mapping[str, Any]) -> dict[str, Any]:

@@ -13,11 +13,13 @@ from typing import Any
 
 from jinja2 import Undefined
 
-from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import endpoint, is_unresolved
+from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import endpoint, in_order, is_unresolved
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import GROUPS, SPARK_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network import is_address
 
 Groups = Mapping[str, Sequence[str]]
+#: The value of cluster_layout.
+Layout = Mapping[str, str]
 
 #: Maps each inventory group to the variable with its service's port. Every host's configuration contains these services' endpoints.
 ENDPOINTS = {"spark_masters": "spark_master_port", "zookeeper": "zookeeper_client_port", "spark_history": "spark_history_port"}
@@ -34,27 +36,28 @@ def cluster_peers(groups: Groups, hostvars: Mapping[str, Any]) -> list[dict[str,
     - ``host``: the inventory name.
     - ``address``: cluster_address, or the inventory name if that cannot be evaluated.
     - ``ip``: the first IPv4 address among cluster_ip, cluster_address, ansible_host and the default address in the facts. It is empty
-      if the address requires facts that are missing, because the host is unreachable or excluded by --limit.
+      if the address requires facts that are missing, because the host is unreachable or excluded by --limit. The filters
+      that take a layout replace it with the address that preflight selected.
     - ``names``: the names for /etc/hosts. The short name is included only if it is unique.
     - ``port``: the port of sshd.
     - ``host_keys``: the public host keys from the facts, as ``type key``.
     """
-    return [peer for peer, _ in _peers(groups, hostvars)]
+    return [peer for peer, _ in peers_with_variables(groups, hostvars)]
 
 
-def cluster_topology(groups: Groups, hostvars: Mapping[str, Any]) -> dict[str, Any]:
+def cluster_topology(groups: Groups, hostvars: Mapping[str, Any], layout: Layout | None = None) -> dict[str, Any]:
     """Return the peers for /etc/hosts, the lines of Spark's conf/workers, and the master, ZooKeeper and history server endpoints."""
     members = {group: set(groups.get(group, ())) for group in ENDPOINTS}
     endpoints: dict[str, dict[str, str]] = {variable: {} for variable in ENDPOINTS.values()}
     peers, addresses = [], {}
-    for peer, variables in _peers(groups, hostvars):
+    for peer, variables in peers_with_variables(groups, hostvars, layout):
         host = peer["host"]
         peers.append({name: peer[name] for name in ("host", "ip", "names")})
         addresses[host] = peer["address"]
         for group, variable in ENDPOINTS.items():
             if host in members[group] and not is_unresolved(variables):
                 endpoints[variable][host] = endpoint(host, variables, variable)
-    workers = [addresses[host] for host in groups.get("spark_workers", ())]
+    workers = in_order([addresses[host] for host in groups.get("spark_workers", ())], layout, "spark_workers")
     return {"peers": json.dumps(peers), "worker_count": len(workers), "worker_lines": _lines(workers), "endpoints": endpoints}
 
 
@@ -69,7 +72,9 @@ def worker_lines(groups: Groups, hostvars: Mapping[str, Any], topology: Mapping[
     return _lines(_address(host, hostvars[host]) for host in workers)
 
 
-def ssh_peers_json(groups: Groups, hostvars: Mapping[str, Any], hosts_in_run: Iterable[str], key_variable: str) -> str:
+def ssh_peers_json(
+    groups: Groups, hostvars: Mapping[str, Any], hosts_in_run: Iterable[str], key_variable: str, layout: Layout | None = None
+) -> str:
     """Return the Spark hosts as input for the modules ssh_peers and ssh_mesh.
 
     ``key_variable`` names the variable in which each host registered its public key (the result of ssh_user_key).
@@ -85,7 +90,7 @@ def ssh_peers_json(groups: Groups, hostvars: Mapping[str, Any], hosts_in_run: It
                 "master": peer["host"] in masters,
                 "in_run": peer["host"] in in_run,
             }
-            for peer, variables in _peers(groups, hostvars)
+            for peer, variables in peers_with_variables(groups, hostvars, layout)
             if peer["host"] in members
         ]
     )
@@ -112,16 +117,19 @@ def _members(groups: Groups) -> list[str]:
     return [host for host in groups.get("all", ()) if host in members]
 
 
-def _peers(groups: Groups, hostvars: Mapping[str, Any]) -> Iterator[tuple[dict[str, Any], Mapping[str, Any]]]:
+def peers_with_variables(
+    groups: Groups, hostvars: Mapping[str, Any], layout: Layout | None = None
+) -> Iterator[tuple[dict[str, Any], Mapping[str, Any]]]:
     """Yield the entry and the variables of each cluster host."""
-    members = _members(groups)
+    members = in_order(_members(groups), layout, "all")
+    selected = json.loads((layout or {}).get("addresses", "{}"))
     short = Counter(_short(host) for host in members)
     for host in members:
         variables = hostvars[host]
         facts = variables.get("ansible_facts") or {}
         address = _address(host, variables)
         candidates = [] if is_unresolved(variables) else _candidates(variables, facts, address)
-        ip = next((text for text in candidates if is_address(text) and ":" not in text), "")
+        ip = selected.get(host, next((text for text in candidates if is_address(text) and ":" not in text), ""))
         own = [address, host, *([_short(host)] if short[_short(host)] == 1 else [])]
         names = [name for name in dict.fromkeys(own) if not is_address(name)]
         keys = []

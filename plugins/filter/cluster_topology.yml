@@ -6,7 +6,7 @@ DOCUMENTATION:
     - Compute the peers, the worker list and the service endpoints once for all hosts.
     - This filter is internal to the collection's roles.
   author: spark-ha contributors (!UNKNOWN)
-  positional: hostvars
+  positional: hostvars, layout
   options:
     _input:
       description: Ansible's variable C(groups).
@@ -16,6 +16,9 @@ DOCUMENTATION:
       description: Ansible's variable C(hostvars).
       type: dict
       required: true
+    layout:
+      description: The variable C(cluster_layout).
+      type: dict
 
 EXAMPLES: |
   value: "{{ groups | spark_ha.standalone.cluster_topology(hostvars) }}"

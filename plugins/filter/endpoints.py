@@ -46,6 +46,12 @@ def endpoints(
     return [known.get(host) or endpoint(host, hostvars[host], port_variable, default_port) for host in hosts]
 
 
+def in_order(items: Iterable[str], layout: Mapping[str, str] | None, group: str) -> list[str]:
+    """Sort names or endpoints by a group's deployed order in cluster_layout. New hosts follow in the given order."""
+    ranks = {name: rank for rank, name in enumerate((layout or {}).get(group, "").lower().split())}
+    return sorted(items, key=lambda item: ranks.get(item.partition(":")[0].lower(), len(ranks)))
+
+
 def is_unresolved(variables: Mapping[str, Any]) -> bool:
     """Return whether a host's ``cluster_address`` or ``cluster_ip`` cannot be evaluated yet, usually because it refers to a fact."""
     return any(isinstance(variables.get(name), Undefined) for name in ("cluster_address", "cluster_ip"))
@@ -63,4 +69,4 @@ class FilterModule:
 
     def filters(self) -> dict[str, Any]:
         """Return the filters by name."""
-        return {"endpoints": endpoints, "unresolved_hosts": unresolved_hosts}
+        return {"endpoints": endpoints, "in_order": in_order, "unresolved_hosts": unresolved_hosts}

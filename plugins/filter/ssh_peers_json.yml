@@ -6,7 +6,7 @@ DOCUMENTATION:
     - Describe the Spark hosts for the modules ssh_peers and ssh_mesh.
     - This filter is internal to the collection's roles.
   author: spark-ha contributors (!UNKNOWN)
-  positional: hostvars, hosts_in_run, key_variable
+  positional: hostvars, hosts_in_run, key_variable, layout
   options:
     _input:
       description: Ansible's variable C(groups).
@@ -24,6 +24,9 @@ DOCUMENTATION:
       description: The variable in which each host has registered the result of the module C(ssh_user_key).
       type: str
       required: true
+    layout:
+      description: The variable C(cluster_layout).
+      type: dict
 
 EXAMPLES: |
   value: "{{ groups | spark_ha.standalone.ssh_peers_json(hostvars, ansible_play_hosts, 'user_key') }}"

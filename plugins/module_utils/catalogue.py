@@ -26,6 +26,7 @@ class Port:
     clients: str = ""  # If empty, the manual's port table omits the port.
     enabled_by: str = ""  # A boolean variable that turns the listener on.
     status_key: str = ""  # If set, status checks that the port is not bound to loopback. See PORTS in status/network.py.
+    sources: str = ""  # If set, the network test connects from these hosts. See SOURCES in preflight/network_ports.py.
 
 
 @dataclass(frozen=True)
@@ -72,9 +73,27 @@ ZOOKEEPER = Service(
     role="zookeeper",
     units={"zookeeper.service": _always},
     ports=(
-        Port("zookeeper_client_port", "ZooKeeper's client listener", "masters and health checks", status_key="zookeeper_client"),
-        Port("zookeeper_peer_port", "ZooKeeper's quorum listener", "other ZooKeeper servers", status_key="zookeeper_peer"),
-        Port("zookeeper_election_port", "ZooKeeper's election listener", "other ZooKeeper servers", status_key="zookeeper_election"),
+        Port(
+            "zookeeper_client_port",
+            "ZooKeeper's client listener",
+            "masters and health checks",
+            status_key="zookeeper_client",
+            sources="control",
+        ),
+        Port(
+            "zookeeper_peer_port",
+            "ZooKeeper's quorum listener",
+            "other ZooKeeper servers",
+            status_key="zookeeper_peer",
+            sources="zookeeper",
+        ),
+        Port(
+            "zookeeper_election_port",
+            "ZooKeeper's election listener",
+            "other ZooKeeper servers",
+            status_key="zookeeper_election",
+            sources="zookeeper",
+        ),
         Port("zookeeper_admin_port", "ZooKeeper's AdminServer", enabled_by="zookeeper_admin_enabled"),
     ),
     health=lambda get: {"kind": "zookeeper", "port": get("zookeeper_client_port"), "running_config": "/run/zookeeper/zoo.cfg"},
@@ -89,9 +108,9 @@ MASTER = Service(
     role="spark_master",
     units={"spark-master.service": _always, "spark-latchkeeper.service": lambda get: get("spark_daemons") != "sparkd"},
     ports=(
-        Port("spark_master_port", "the master", "workers and applications", status_key="master"),
-        Port("spark_master_webui_port", "the master's web UI", "browsers, health checks and Prometheus"),
-        Port("spark_rest_port", "the REST server", "REST clients with a token", enabled_by="spark_rest_enabled"),
+        Port("spark_master_port", "the master", "workers and applications", status_key="master", sources="spark"),
+        Port("spark_master_webui_port", "the master's web UI", "browsers, health checks and Prometheus", sources="spark"),
+        Port("spark_rest_port", "the REST server", "REST clients with a token", enabled_by="spark_rest_enabled", sources="spark"),
     ),
     health=lambda get: _check("master", "spark_master_webui_port")(get) | {"latchkeeper": get("cluster_latchkeeper_command")},
     stop_order=50,
@@ -106,7 +125,7 @@ WORKER = Service(
     units={"spark-worker.service": _always},
     ports=(
         Port("spark_worker_port", "the worker", "Apache masters and the executors of Apache workers; none with sparkd"),
-        Port("spark_worker_webui_port", "the worker's web UI", "masters, browsers and Prometheus"),
+        Port("spark_worker_webui_port", "the worker's web UI", "masters, browsers and Prometheus", sources="masters"),
     ),
     health=_check("worker", "spark_worker_webui_port"),
     stop_order=30,
@@ -119,7 +138,16 @@ AUXILIARY = (
         group="spark_workers",
         role="spark_shuffle",
         units={"spark-shuffle.service": lambda get: get("spark_daemons") == "sparkd" and as_bool(get("spark_shuffle_service"))},
-        ports=[Port("spark_shuffle_port", "the external shuffle service", "executors", "spark_shuffle_service", status_key="shuffle")],
+        ports=[
+            Port(
+                "spark_shuffle_port",
+                "the external shuffle service",
+                "executors",
+                "spark_shuffle_service",
+                status_key="shuffle",
+                sources="workers",
+            )
+        ],
         health=lambda get: {"kind": "port", "port": get("spark_shuffle_port")},
         stop_order=40,
     ),
@@ -129,7 +157,15 @@ AUXILIARY = (
         group="spark_history",
         role="spark_history",
         units={"spark-history.service": _always},
-        ports=[Port("spark_history_port", "the history server's web UI", "browsers; on a secure cluster, masters", status_key="history")],
+        ports=[
+            Port(
+                "spark_history_port",
+                "the history server's web UI",
+                "browsers; on a secure cluster, masters",
+                status_key="history",
+                sources="masters",
+            )
+        ],
         health=_check("port", "spark_history_port"),
         stop_order=20,
         conf_files={"history.opts": "spark_history_properties"},

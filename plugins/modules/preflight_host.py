@@ -31,6 +31,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper im
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
     foreign_probe,
     launcher_probe,
+    layout_probe,
+    network_probe,
     paths_probe,
     security_probe,
 )
@@ -57,7 +59,7 @@ options:
     type: bool
     default: false
   security_only:
-    description: With O(from_inventory), take only O(security) from the inventory validation. Handled by the action plugin.
+    description: With O(from_inventory), take only O(security) and O(layout) from the inventory validation. Handled by the action plugin.
     type: bool
     default: false
   ports:
@@ -123,6 +125,10 @@ options:
     default: {}
   launcher:
     description: What to inspect for the launcher of drivers and executors.
+    type: dict
+    default: {}
+  layout:
+    description: Where to read the deployed addresses and the order of the hosts.
     type: dict
     default: {}
   master_page:
@@ -410,11 +416,13 @@ def main() -> None:
             "storage": {"type": "dict", "default": {}},
             "security": {"type": "dict", "default": {}},
             "launcher": {"type": "dict", "default": {}},
+            "layout": {"type": "dict", "default": {}},
             "master_page": {"type": "str", "default": ""},
         },
         supports_check_mode=True,
     )
     wanted = module.params
+    network_probe.stop()  # The listeners of an interrupted run would occupy the services' ports.
     daemons = kinds(wanted["units"])
     measured = {
         "time": time.time(),
@@ -436,6 +444,7 @@ def main() -> None:
         "storage": paths_probe.probe(wanted["storage"]),
         "security": security_probe.probe(wanted["security"]),
         "launcher": launcher_probe.probe(wanted["launcher"], daemons),
+        "layout": layout_probe.probe(wanted["layout"]),
         "master": master(wanted["master_page"]) if wanted["master_page"] and "spark-master.service" in daemons else {},
         "hostname": socket.gethostname(),
         "programs": {name: shutil.which(name) or "" for name in wanted["programs"]},

@@ -91,3 +91,12 @@ def test_no_host_reads_the_variables_of_another_host(tmp_path: Path) -> None:
         assert code == 0, output
         reads.append(len(log.read_text().splitlines()))
     assert reads[0] == reads[1] > 0
+
+
+def test_the_deployed_order_replaces_the_inventory_order(tmp_path: Path) -> None:
+    groups = ("zookeeper", "spark_masters", "spark_history")
+    variables = {"__cluster_layout": dict.fromkeys(groups, "b a")}
+    show = {"ansible.builtin.debug": {"msg": "{{ cluster_master_url }}|{{ cluster_zookeeper_connect }}|{{ cluster_history_url }}"}}
+    inventory = {group: {"hosts": {"a": {}, "b": {}}} for group in groups}
+    _, output = play(tmp_path, inventory, [{**PLAY, "hosts": "a", "vars": variables, "roles": ["cluster"], "tasks": [show]}])
+    assert "spark://b:7077,a:7077|b:2181,a:2181|http://b:18080" in output, output

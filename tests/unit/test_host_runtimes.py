@@ -48,9 +48,9 @@ def need(spark_python: str = survey.PYTHON_LINK, **variables: Any) -> dict[str, 
     return {**fixed, "runtimes": wanted(**variables), "spark_python": spark_python}
 
 
-def problems(*surveys: dict[str, Any], required: Any = None, interpreter: str = "", addresses: tuple[str, ...] = ()) -> list[Any]:
+def problems(*surveys: dict[str, Any], required: Any = None, interpreter: str = "") -> list[Any]:
     probes = {f"h{number}": {"survey": found, "interpreter": interpreter} for number, found in enumerate(surveys)}
-    return list(system.evaluate(dict.fromkeys(probes, required or need()), probes, addresses))
+    return list(system.evaluate(dict.fromkeys(probes, required or need()), probes))
 
 
 def shell(command: str, directory: Path, **programs: str) -> subprocess.CompletedProcess[str]:
@@ -175,34 +175,6 @@ def test_selinux_labels(mode: str, label: str, count: int) -> None:
     assert all("semanage fcontext -a -t usr_t '/data/spark(/.*)?'" in problem.fix for problem in found)
 
 
-@pytest.mark.parametrize(
-    ("mocks", "command"),
-    [
-        ({"systemctl": "exit 0", "firewall_cmd": "echo 192.0.2.0/30 ipset:peers"}, "--zone=trusted --add-source=192.0.2.9 &&"),
-        (
-            {"systemctl": "exit 3", "ufw": "echo 'Status: active\n22/tcp  ALLOW  192.0.2.9\nAnywhere  ALLOW  192.0.2.1'"},
-            "for ip in 192.0.2.9; do ufw allow",
-        ),
-    ],
-)
-def test_an_active_firewall_is_reported_until_it_trusts_the_cluster(tmp_path: Path, mocks: dict[str, str], command: str) -> None:
-    measured = survey.parse(shell(survey.command(root=str(tmp_path)), tmp_path, **mocks).stdout) or {}
-    found = host("rocky 9", firewall=measured["firewall"], trusted=measured["trusted"])
-    (problem,) = problems(found, addresses=("192.0.2.1", "192.0.2.9"))
-    assert problem.warning and command in problem.fix
-    assert problems(found, addresses=("192.0.2.1",)) == []
-
-
-@pytest.mark.parametrize(
-    ("firewall", "command"), [("ufw", "to any port 7077,20000:20999"), ("firewalld", "--add-port=7077/tcp --add-port=20000-20999/tcp &&")]
-)
-def test_firewall_commands_of_a_secure_cluster_open_the_client_ports(firewall: str, command: str) -> None:
-    ports = [{"port": 2181, "variable": "zookeeper_client_port"}, {"port": 7077, "variable": "spark_master_port"}]
-    required = need() | {"ports": ports, "port_ranges": {"ranges": ["20000-20999"]}}
-    (problem,) = problems(host("rocky 9", firewall=firewall), required=required, addresses=("192.0.2.1",))
-    assert command in problem.fix
-
-
 def test_the_survey_reports_interpreters_and_jres(tmp_path: Path) -> None:
     (tmp_path / "java-0").mkdir()
     (tmp_path / "java-0/bin").symlink_to(tmp_path / "mocks")
@@ -211,13 +183,12 @@ def test_the_survey_reports_interpreters_and_jres(tmp_path: Path) -> None:
         "python": "exit 2",
         "java": "echo 'openjdk version \"21.0.4\" 2024' >&2",
         "systemctl": "exit 3",
-        "ufw": "echo Status: inactive",
     }
     output = shell(command, tmp_path, **mocks).stdout
     found = survey.parse(f"Welcome{output}".replace("\n", "\r\n")) or {}
     assert found["pythons"][sys.executable][0] == "{}.{}".format(*sys.version_info)
     assert found["pythons"]["python"] == ["", "broken"] and "absent" not in found["pythons"]
-    assert (found["javas"][f"{tmp_path}/java-0"], found["firewall"]) == ("21", "")
+    assert found["javas"][f"{tmp_path}/java-0"] == "21"
     assert survey.parse(output[: len(output) // 2]) is None
 
 

@@ -38,12 +38,6 @@ for name in $programs; do command -v "$name" >/dev/null && say programs "$name";
 for path in /lib/systemd/system/dbus.socket /usr/lib/systemd/system/dbus.socket; do [ -e $path ] && say programs dbus && break; done
 read -r value </proc/sys/crypto/fips_enabled && say fips "$value"
 [ -e /sys/fs/selinux/enforce ] && say selinux "$(cat /sys/fs/selinux/enforce)"
-if command -v firewall-cmd >/dev/null && systemctl is-active --quiet firewalld; then
-  say firewall firewalld; for source in $(firewall-cmd --zone=trusted --list-sources); do say trusted "$source"; done
-elif command -v ufw >/dev/null && rules=$(LC_ALL=C ufw status) && [ "${rules#Status: active}" != "$rules" ]; then
-  say firewall ufw
-  printf '%s\n' "$rules" | while read -r to action source _; do [ "$to $action" = "Anywhere ALLOW" ] && say trusted "$source"; done
-fi
 check_python() { path=$(command -v "$1") && [ -x "$path" ] && say pythons "$("$path" -I -c "$check" || echo '|broken')" "$1"; }
 check_java() {
   [ -x "$1/bin/java" ] || return
@@ -83,8 +77,8 @@ def parse(output: str) -> dict[str, Any] | None:
     ``pythons`` maps each interpreter to its minor version and its defect, which is empty if the interpreter is usable.
     ``javas`` maps each JAVA_HOME to its major version, and ``labels`` maps each path to its SELinux type.
     """
-    texts = ("distribution", "version", "machine", "uid", "glibc", "systemd", "fips", "selinux", "firewall", "python_link", "java_link")
-    found: dict[str, Any] = {**dict.fromkeys(texts, ""), "programs": [], "trusted": [], "pythons": {}, "javas": {}, "labels": {}}
+    texts = ("distribution", "version", "machine", "uid", "glibc", "systemd", "fips", "selinux", "python_link", "java_link")
+    found: dict[str, Any] = {**dict.fromkeys(texts, ""), "programs": [], "pythons": {}, "javas": {}, "labels": {}}
     for line in output.splitlines():
         marker, _, rest = line.partition("|")
         if marker != "spark-ha":
@@ -96,7 +90,7 @@ def parse(output: str) -> dict[str, Any] | None:
         elif key in ("javas", "labels"):
             detail, _, path = value.partition("|")
             found[key][path] = detail
-        elif key in ("programs", "trusted"):
+        elif key == "programs":
             found[key].append(value)
         elif key in texts:
             found[key] = value

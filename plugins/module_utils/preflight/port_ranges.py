@@ -50,12 +50,11 @@ def _host_problems(variables: Mapping[str, Any], others: Sequence[tuple[int, str
 
 
 def request(inventory: Inventory, host: str) -> dict[str, Any]:
-    """Return a host's input for ``evaluate`` and for the firewall commands. It is empty for an open cluster."""
+    """Return a host's input for ``evaluate``. It is empty for an open cluster."""
     if not (variables := _variables(inventory, host)):
         return {}
     return {
         "variables": variables,
-        "ranges": [_text(ports) for ports in spark_security.port_ranges(variables).values()],
         "worker": host in inventory.members("spark_workers"),
         "cores": as_int(inventory.get(host, "spark_worker_cores")) or 0,
     }

@@ -12,6 +12,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
     connectors,
     foreign,
     launcher,
+    network_ports,
     port_ranges,
     security_switch,
 )
@@ -129,6 +130,8 @@ def _profile(inventory: Inventory, host: str) -> dict[str, Any]:
         "security": security_switch.request(inventory, host),
         "launcher": launcher.request(inventory, host),
         "port_ranges": port_ranges.request(inventory, host),
+        "layout": {"master": master, "conf_dir": str(get("spark_conf_dir"))},
+        "network": network_ports.request(inventory, host),
         "sizes": preflight_defaults.request(inventory, host),
         "storage": preflight_paths.request(inventory, host),
         "java_home": str(get("java_home") or ""),

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
-import ipaddress
 import re
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -28,27 +26,19 @@ PYSPARK_PYTHONS = {
     "4.3": ("3.11", ""),
 }
 
-#: The variables of the daemons' ports that browsers, submitters and drivers connect to.
-CLIENT_PORTS = ("spark_master_port", "spark_master_webui_port", "spark_rest_port", "spark_shuffle_port")
-
 Need = Mapping[str, Any]
 
 
-def evaluate(needs: Mapping[str, Need], probes: Mapping[str, Mapping[str, Any]], addresses: Sequence[str] = ()) -> list[Problem]:
-    """Return the problems of all hosts that were inspected. ``addresses`` are the cluster's IP addresses, which a firewall must trust."""
+def evaluate(needs: Mapping[str, Need], probes: Mapping[str, Mapping[str, Any]], addresses: Sequence[str] = ()) -> list[Problem]:  # noqa: ARG001
+    """Return the problems of all hosts that were inspected. ``addresses`` is ignored, and remains for existing callers."""
     surveyed = {host: probe for host, probe in probes.items() if "survey" in probe and needs.get(host)}
     found: list[Problem] = []
     pythons: dict[str, list[str]] = {}
-    firewalls: dict[tuple[str, tuple[str, ...], tuple[str, ...]], list[str]] = {}
     for host, probe in surveyed.items():
         need, survey = needs[host], probe["survey"]
         found += check_host(host, need, survey, probe.get("interpreter", ""))
         if version := pyspark_python(need, survey, probe.get("interpreter", "")):
             pythons.setdefault(version, []).append(host)
-        if survey["firewall"]:
-            firewalls.setdefault((survey["firewall"], tuple(survey["trusted"]), _client_ports(need)), []).append(host)
-    for (firewall, trusted, ports), hosts in firewalls.items():
-        found += _firewall(tuple(hosts), firewall, trusted, addresses, ports)
     if len(pythons) > 1:
         versions = ", ".join(f"{version} on {name_list(hosts)}" for version, hosts in sorted(pythons.items()))
         problem = f"PySpark's Python differs between hosts: {versions}. Drivers and executors must use the same version."
@@ -181,38 +171,6 @@ def _selinux(host: str, need: Need, survey: Survey) -> Iterator[Problem]:
             fix = f"on each host, run as root: semanage fcontext -a {rule} && " + ("" if is_home else f"mkdir -p {quoted} && ")
             problem = f"SELinux is enforcing and labels this directory {label}, so {effect}."
             yield Problem((host,), variable, directory, problem, f"{fix}restorecon -Ri {quoted}", warning=True)
-
-
-def _client_ports(need: Need) -> tuple[str, ...]:
-    """Return the ports and port ranges of a secure cluster's host that clients outside the cluster connect to."""
-    if not need.get("port_ranges"):
-        return ()
-    return (*(str(entry["port"]) for entry in need["ports"] if entry["variable"] in CLIENT_PORTS), *need["port_ranges"]["ranges"])
-
-
-def _firewall(
-    hosts: tuple[str, ...], firewall: str, trusted: Iterable[str], addresses: Sequence[str], ports: Sequence[str]
-) -> Iterator[Problem]:
-    """Report the cluster addresses that an active firewall does not trust, with the commands that also open ``ports`` to clients."""
-    networks = set()
-    for source in trusted:
-        with contextlib.suppress(ValueError):  # A source may also be an ipset or a MAC address.
-            networks.add(ipaddress.ip_network(source, strict=False))
-    lengths = {network.prefixlen for network in networks if network.version == 4}
-    missing = [ip for ip in addresses if not any(ipaddress.ip_network((ip, length), strict=False) in networks for length in lengths)]
-    if not missing:
-        return
-    if firewall == "ufw":
-        command = f"for ip in {' '.join(missing)}; do ufw allow from $ip; done"
-        opening = f"ufw allow proto tcp from NETWORK to any port {','.join(ports).replace('-', ':')}"
-    else:
-        command = f"firewall-cmd --permanent --zone=trusted {' '.join(f'--add-source={ip}' for ip in missing)} && firewall-cmd --reload"
-        opening = f"firewall-cmd --permanent {' '.join(f'--add-port={port}/tcp' for port in ports)} && firewall-cmd --reload"
-    problem = "Drivers and executors listen on random ports, so the firewall must accept all connections from the cluster's hosts."
-    if ports:
-        problem = "The firewall must accept connections from the cluster's hosts."
-        command += f"   To admit clients outside the cluster, also run: {opening}"
-    yield Problem(hosts, firewall, "active", problem, f"on each of these hosts, run as root: {command}", warning=True)
 
 
 def _unused_archives(needs: Mapping[str, Need], probes: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:

@@ -97,6 +97,11 @@ def addresses_by_name(lines: Iterable[str]) -> dict[str, list[str]]:
     return found
 
 
+def managed_addresses(text: str) -> dict[str, str]:
+    """Return the address of each name in the managed block, in the block's order. The names are in lower case."""
+    return {name: found[0] for name, found in addresses_by_name(split(text)[1]).items()}
+
+
 def _restore(lines: Sequence[str]) -> list[str]:
     """Return the lines as they were before this project touched them.
 

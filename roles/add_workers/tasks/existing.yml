@@ -7,6 +7,14 @@
   failed_when: false
   tags: [always]
 
+- name: Use the addresses and the host order that preflight selected
+  ansible.builtin.set_fact:
+    __cluster_layout: >-
+      {{ groups['add_workers_new'] | map('extract', hostvars) | selectattr('__preflight_verdict.layout', 'defined')
+         | map(attribute='__preflight_verdict.layout') | first | default({}) }}
+  run_once: true
+  tags: [always]
+
 - name: Check whether Spark is deployed
   ansible.builtin.stat:
     path: "{{ spark_conf_dir }}/workers"

@@ -251,7 +251,7 @@ argument_specs:
         default: !unsafe "{{ inventory_hostname }}"
       cluster_ip:
         description: >-
-          IPv4 address that cluster_address resolves to. If empty, ansible_host is used if it is an IP address, and otherwise the host's
+          IPv4 address that cluster_address resolves to. If empty, ansible_host is used if the host has that address, and otherwise its
           default address.
         default: ""
       spark_user:

@@ -161,7 +161,15 @@ _drill_ssh_ports: >-
   {%- set _ = found.update({host: ports | unique | list}) -%}
   {%- endfor -%}
   {{ found }}
-_drill_addresses: "{{ groups | spark_ha.standalone.cluster_peers(hostvars) | items2dict(key_name='host', value_name='ip') }}"
+# Behind NAT, a host lacks the inventory's address. The status probe then has the address that the host's name resolves to.
+_drill_addresses: >-
+  {%- set found = {} -%}
+  {%- for peer in groups | spark_ha.standalone.cluster_peers(hostvars) -%}
+  {%- set network = hostvars[peer.host].__status_probe.probe.network | default({'addresses': [], 'names': {}}) -%}
+  {%- set resolved = network.names[peer.address | lower].addresses | default([]) | reject('match', '127[.]') -%}
+  {%- set _ = found.update({peer.host: ([peer.ip] + resolved) | select('in', network.addresses) | first | default(peer.ip)}) -%}
+  {%- endfor -%}
+  {{ found }}
 # The addresses under which Spark lists workers and executors.
 _drill_spark_addresses: "{{ groups | spark_ha.standalone.cluster_peers(hostvars) | items2dict(key_name='host', value_name='address') }}"
 # The defaults of other roles, for variables that the inventory does not set.

@@ -7,6 +7,7 @@ argument_specs:
         together, each with the variable, its value and the fix. Gathers the facts that later roles use.
       - tasks/reachable.yml only tests the connections. Like tasks/hosts.yml, it drops unreachable worker-only hosts from the run.
       - tasks/masters.yml reads the masters' security settings, for playbooks that run tasks/hosts.yml only on other hosts.
+      - tasks/network.yml tests the connections between the hosts, after tasks/hosts.yml.
     options:
       preflight_min_memory_mb:
         description: Minimum memory of a host in MiB. 0 means 512 with sparkd and 1024 with daemons that run in a JVM.
@@ -27,6 +28,10 @@ argument_specs:
           0 requires every worker.
         type: raw
         default: 10%
+      preflight_network_test:
+        description: Test the TCP connections between the hosts before services start.
+        type: bool
+        default: true
       preflight_other_groups:
         description: >-
           Unrelated groups whose names resemble a cluster group, so that preflight does not report them as typos. Add ungrouped to

@@ -23,7 +23,9 @@ _spark_has_packages: "{{ cluster_option.spark_python_packages | length > 0 or __
 # The link cluster_python does not exist yet in check mode on a new host.
 _spark_base_python: "{{ ansible_facts['spark_ha_python'] | default(spark_python) if spark_python == cluster_python else spark_python }}"
 
-_spark_rest_endpoints: "{{ cluster_masters | spark_ha.standalone.endpoints(hostvars, 'spark_rest_port', topology=cluster_topology) }}"
+_spark_rest_endpoints: >-
+  {{ cluster_masters | spark_ha.standalone.endpoints(hostvars, 'spark_rest_port', topology=cluster_topology)
+     | spark_ha.standalone.in_order(cluster_layout, 'spark_masters') }}
 
 # The files whose update is postponed during a switch between Apache's daemons and sparkd. An old daemon that restarted would otherwise
 # read the new configuration. The role spark_master writes these files after it has stopped the old daemons.

@@ -44,7 +44,7 @@ _spark_master_record: "/run/{{ _spark_master_latchkeeper_name }}/master.json"
 _spark_master_latchkeeper:
   recovery_mode: "{{ spark_recovery_mode }}"
   page: "{{ _spark_master_page }}"
-  masters: "{{ _spark_master_pages }}"
+  masters: "{{ _spark_master_pages | spark_ha.standalone.in_order(cluster_layout, 'spark_masters') }}"
   zookeeper: "{{ cluster_zookeeper_connect if spark_recovery_mode == 'ZOOKEEPER' else '' }}"
   zookeeper_dir: "{{ spark_zookeeper_dir }}"
   pid_file: "{{ _spark_master_pid_file }}"

@@ -3,5 +3,5 @@
 # Do not move the `else` expression into its own variable. Jinja would evaluate that variable on every host, even when it is unused.
 _ssh_trust_peers: >-
   {{ __ssh_trust_peers if __ssh_trust_peers is defined
-     else groups | spark_ha.standalone.ssh_peers_json(hostvars, ansible_play_batch, '__ssh_trust_key') }}
+     else groups | spark_ha.standalone.ssh_peers_json(hostvars, ansible_play_batch, '__ssh_trust_key', cluster_layout) }}
 _ssh_trust_rotate: "{{ cluster_option.ssh_trust_rotate or __preflight_verdict.replaces_ssh_keys | default(false) }}"

@@ -40,12 +40,18 @@ cluster_has_spark: "{{ group_names | intersect(lookup('spark_ha.standalone.catal
 # The result of tasks/topology.yml, or an empty mapping in a run without that task.
 cluster_topology: "{{ __cluster_topology | default({}) }}"
 
+# The deployed order of each group, and the IP addresses that replace ansible_host. It is empty in a run without preflight.
+# Pass every host list in a service's files through the filter in_order, so that reordering the inventory restarts nothing.
+cluster_layout: "{{ __preflight_verdict.layout | default(__cluster_layout | default({})) }}"
+
 # Clients always get all masters, as in h1:7077,h2:7077, so that they find the current leader.
 cluster_master_endpoints: "{{ cluster_masters | spark_ha.standalone.endpoints(hostvars, 'spark_master_port', topology=cluster_topology) }}"
-cluster_master_url: "spark://{{ cluster_master_endpoints | join(',') }}"
+cluster_master_url: "spark://{{ cluster_master_endpoints | spark_ha.standalone.in_order(cluster_layout, 'spark_masters') | join(',') }}"
 cluster_zookeeper_endpoints: >-
   {{ cluster_ensemble | spark_ha.standalone.endpoints(hostvars, 'zookeeper_client_port', topology=cluster_topology) }}
-cluster_zookeeper_connect: "{{ (cluster_option.zookeeper_external or cluster_zookeeper_endpoints) | join(',') }}"
+cluster_zookeeper_connect: >-
+  {{ (cluster_option.zookeeper_external or cluster_zookeeper_endpoints | spark_ha.standalone.in_order(cluster_layout, 'zookeeper'))
+     | join(',') }}
 
 # Options that only the masters read. They are set in the master's systemd unit (SPARK_HA_OPTS), so changing them restarts no worker.
 cluster_master_options: "{{ lookup('spark_ha.standalone.unit_options', 'master') }}"
@@ -85,7 +91,8 @@ cluster_event_log_mark: "{{ cluster_event_log_path ~ '/.spark-ha-shared' if clus
 cluster_history_url: >-
   {{ ('' if cluster_option.cluster_secure else spark_history_url)
      or cluster_web_scheme ~ '://'
-        ~ (cluster_history[:1] | spark_ha.standalone.endpoints(hostvars, 'spark_history_port', topology=cluster_topology) | join) }}
+        ~ (cluster_history | spark_ha.standalone.endpoints(hostvars, 'spark_history_port', topology=cluster_topology)
+           | spark_ha.standalone.in_order(cluster_layout, 'spark_history'))[:1] | join }}
 cluster_web_scheme: "{{ 'https' if cluster_option.cluster_secure else 'http' }}"
 
 # The path is empty if the warehouse is on a Hadoop file system. The first two hosts create marker files there; see the role verify.

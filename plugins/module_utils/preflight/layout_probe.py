@@ -1,0 +1,50 @@
+"""Read the host addresses and the host order from the files that are deployed on a host."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_probe
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import etc_hosts
+
+
+def probe(request: Mapping[str, Any], root: Path = Path("/")) -> dict[str, Any]:
+    """Return the input of layout.py. ``request`` has the keys ``host``, ``master`` and ``conf_dir``.
+
+    Only a master reports the other hosts, so the results of all hosts grow linearly with the cluster.
+    """
+    if not request:
+        return {}
+
+    def read(path: str) -> str:
+        return str(untrusted_files.text_or_empty(root / path.lstrip("/")))
+
+    def names(path: str, pattern: str) -> str:
+        found = re.search(pattern, read(path))
+        return " ".join(re.findall(r"([\w.-]+):\d+", found[1])) if found else ""
+
+    # /etc/hosts may be a symlink.
+    conf, addresses = request["conf_dir"], etc_hosts.managed_addresses(untrusted_files.text_or_empty((root / "etc/hosts").resolve()))
+    own = addresses.get(request["host"].lower(), "")
+    result = {
+        "address": own,
+        "bindable": [name for name, address in addresses.items() if address == own and network_probe.can_bind(name)],
+        "has_spark": Path(root, "etc/profile.d/spark-ha.sh").exists(),
+        "network_test": read(network_probe.RECORD).strip(),
+    }
+    if request["master"]:
+        result["addresses"] = " ".join(f"{name}={address}" for name, address in addresses.items())
+        result["order"] = {
+            "all": " ".join(addresses),
+            "spark_masters": names("/etc/profile.d/spark-ha.sh", r"SPARKD_MASTERS=(\S+)")
+            or names(f"{conf}/latchkeeper.json", r'"masters": \[([^]]*)')
+            or names(f"{conf}/spark-defaults.conf", r"(?m)^spark\.master (\S+)"),
+            "zookeeper": names(f"{conf}/spark-env.sh", r"spark\.deploy\.zookeeper\.url=(\S+)"),
+            "spark_history": names("/etc/systemd/system/spark-master.service", r"historyServerUrl=(\S+)"),
+            "spark_workers": " ".join(re.findall(r"(?m)^[\w.-]+$", read(f"{conf}/workers"))),
+        }
+    return result

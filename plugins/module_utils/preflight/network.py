@@ -1,0 +1,91 @@
+"""Plan the network test and evaluate its results. No I/O.
+
+Each host is tested in both directions against the masters, the ZooKeeper servers and one other worker. The number of connections
+therefore grows linearly with the number of hosts.
+"""
+
+from __future__ import annotations
+
+import bisect
+import hashlib
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, NamedTuple
+
+
+@dataclass(frozen=True)
+class Node:
+    """A cluster host. network_ports.request returns ``kinds`` and ``ports``."""
+
+    name: str
+    ip: str
+    kinds: Sequence[str]
+    ports: Mapping[str, str]
+    present: bool = True  # The host takes part in this run.
+    new: bool = False
+    record: str | None = ""  # The record of the last passed test. If None, the host is tested only as the peer of another host.
+
+
+class Link(NamedTuple):
+    """A port or a port range that one host must reach on another host."""
+
+    source: str
+    destination: str
+    ports: str
+
+
+Nodes = Mapping[str, Node]
+
+
+def tested_port(ports: str) -> int:
+    """Return the port that represents a range. Applications use the last port last, and a rule for only the first port omits it."""
+    return int(ports.rpartition("-")[2])
+
+
+def is_copy(name: str, record: str) -> bool:
+    """Return whether a record belongs to another host, from whose image this host was created."""
+    return bool(record) and record.rpartition(" ")[0] != name
+
+
+def plan(nodes: Nodes) -> dict[str, tuple[str, list[Link]]]:
+    """Return the new record and the links of each host that needs a test. The record is empty if the test is incomplete."""
+    control = [nodes[name] for name in sorted(nodes) if "control" in nodes[name].kinds]
+    workers = sorted(name for name, node in nodes.items() if "workers" in node.kinds and "control" not in node.kinds)
+    available = [name for name in workers if nodes[name].present]
+    # New workers may reach each other although the deployed workers block them.
+    deployed = [name for name in available if not nodes[name].new]
+    tests = {}
+    for name, node in nodes.items():
+        # The record omits the other worker, so that adding a worker repeats no test of the existing hosts.
+        inputs = [(each.ip, sorted(each.kinds), sorted(each.ports.items())) for each in (node, *control)]
+        record = f"{name} {hashlib.sha256(repr(inputs).encode()).hexdigest()}"
+        if not node.present or node.record in (None, record):
+            continue
+        other = _next(deployed, name) or _next(available, name)
+        peers = [peer for peer in (*control, *([nodes[other]] if other else [])) if peer.present and peer is not node]
+        complete = all(peer.present for peer in control) and (other or not _next(workers, name))
+        tests[name] = (record if complete else "", [link for peer in peers for link in (*_links(node, peer), *_links(peer, node))])
+    return tests
+
+
+def _next(names: Sequence[str], name: str) -> str:
+    """Return the successor of ``name`` in a sorted ring, or "" if the ring has no other name."""
+    found = names[bisect.bisect(names, name) % len(names)] if names else ""
+    return "" if found == name else found
+
+
+def _links(source: Node, destination: Node) -> list[Link]:
+    return [Link(source.name, destination.name, ports) for ports, kind in destination.ports.items() if kind in source.kinds]
+
+
+def outcomes(nodes: Nodes, links: Iterable[Link], results: Mapping[str, Mapping[str, Any]]) -> dict[Link, str]:
+    """Return each tested link's error, or "" if it passed. ``results`` has the merged results of each host's steps."""
+    found = {}
+    for link in links:
+        source, destination = results.get(link.source, {}), results.get(link.destination, {})
+        if "errors" in source and destination.get("stopped"):
+            port = tested_port(link.ports)
+            error = source["errors"].get(f"{nodes[link.destination].ip}:{port}", "")
+            # If no process listens on the port, a refused connection shows that the packets arrive.
+            found[link] = "" if error == "refused" and port in destination["closed"] else error
+    return found

@@ -1,0 +1,98 @@
+"""The plan, the probes and the report of the network test."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+from polling import until
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network, network_probe, network_report
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Node
+from sparkd.localcluster.spec import free_ports
+
+DRIVERS = "20000-20999"
+
+
+def cluster(workers: int = 3, **common: Any) -> dict[str, Node]:
+    nodes = [Node("m", "10.0.0.9", ["control", "masters", "spark"], {"7077": "spark"}, **common)]
+    nodes += [Node(f"w{n}", f"10.0.{n}.1", ["workers", "spark"], {"8081": "masters", DRIVERS: "spark"}, **common) for n in range(workers)]
+    return {node.name: node for node in nodes}
+
+
+def verdict(nodes: dict[str, Node], blocks: Callable[[Link], bool], error: str = "timed out", **measured: Any) -> Any:
+    results = {name: {"errors": {}, "closed": [], "stopped": True, "firewall": "", **measured} for name in nodes}
+    for link in filter(blocks, (link for _, links in network.plan(nodes).values() for link in links)):
+        results[link.source]["errors"][f"{nodes[link.destination].ip}:{network.tested_port(link.ports)}"] = error
+    return network_report.verdict(nodes, results)
+
+
+def test_the_connections_grow_linearly() -> None:
+    assert len({link for _, links in network.plan(cluster(200)).values() for link in links}) == 200 * 5
+
+
+def test_only_changed_hosts_are_tested_again() -> None:
+    records = verdict(cluster(), lambda _: False).records
+    nodes = {name: replace(node, record=records[name]) for name, node in reversed(cluster().items())}
+    assert not network.plan(nodes)
+    assert list(network.plan(cluster(4) | nodes)) == ["w3"]
+    assert len(network.plan(nodes | {"m": replace(nodes["m"], ports={"7177": "spark"})})) == 4
+    assert list(network.plan(nodes | {"clone": replace(nodes["w0"], name="clone")})) == ["clone"]
+    assert network.is_copy("clone", records["w0"]) and not network.is_copy("w0", records["w0"])
+
+
+def test_an_incomplete_test_is_not_recorded() -> None:
+    nodes = cluster(new=True)
+    assert not verdict(nodes | {"m": replace(nodes["m"], present=False)}, lambda _: False).records
+    error, warnings, records = verdict(nodes, lambda _: True, stopped=False)
+    assert (error, len(warnings), records) == ("", 1, {})
+
+
+@pytest.mark.parametrize("new", [True, False])
+def test_blocked_application_ports_fail_only_new_hosts(new: bool) -> None:
+    error, warnings, records = verdict(cluster(2, new=new), lambda link: link.ports == DRIVERS)
+    assert (bool(error), bool(warnings), list(records)) == (new, not new, [])
+    assert f"ports {DRIVERS}  source 10.0.0.1/32,10.0.0.9/32,10.0.1.1/32\n" in (error or warnings[0])
+
+
+@pytest.mark.parametrize(
+    ("firewall", "command"),
+    [
+        ("ufw", "10.0.3.1; do ufw prepend allow proto tcp from $ip to any port 20000:20999; done"),
+        ("firewalld work", '--zone=work --add-rich-rule="rule family=ipv4 source address=$ip port'),
+    ],
+)
+def test_the_rules_for_a_new_worker_include_the_untested_workers(firewall: str, command: str) -> None:
+    error = verdict(cluster(4, new=True) | cluster(record=None), lambda link: link.source == "w3", firewall=firewall).error
+    assert "w3 (10.0.3.1) -> m (10.0.0.9): 7077 (timed out)" in error and error.count(" -> ") == 2
+    assert "on m:" in error and "on w0, w1, w2, w3:" in error and command in error
+
+
+def test_a_refused_connection_passes_only_if_nothing_listens() -> None:
+    assert not verdict(cluster(), lambda link: link.ports == "7077", "refused", closed=[7077]).warnings
+    assert verdict(cluster(), lambda link: link.ports == "7077", "refused").warnings
+
+
+def test_a_public_cluster_address_is_rejected_on_new_hosts() -> None:
+    assert "cluster_address" in verdict(cluster(new=True), lambda _: False, is_local=False).error
+    assert not verdict(cluster(), lambda _: False, is_local=False).error
+
+
+@pytest.mark.usefixtures("orphans")
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_the_listeners_release_their_ports(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    ports = free_ports(2)
+    endpoints = [f"127.0.0.1:{port}" for port in ports]
+    with socket.create_server(("127.0.0.1", ports[0])):
+        network_probe.listen("127.0.0.1", ports, 60, "control")
+        assert network_probe.connect(endpoints) == {}
+        assert network_probe.stop("control")
+        assert network_probe.connect(endpoints) == {endpoints[1]: "refused"}
+    network_probe.listen("127.0.0.1", ports, 0.05, "control")
+    until(lambda: not Path("control").exists())
+    assert len(network_probe.connect(endpoints)) == 2 and not network_probe.stop("control")
