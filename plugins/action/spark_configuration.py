@@ -79,11 +79,11 @@ class ActionModule(HostAction):
                 "To install them on new workers too, list them in spark_extra_jars with that version in `versions`."
             )
         self._ensure_users(files)
-        digests = self._apache_digests()
+        watched = self._apache_digests()
         # host_files applies the entries in order, and one entry in `files` points the spark_home link to the new Spark version.
         # List the jars first, so that they are in place before that version becomes active.
         self.put_files([*jar_entries, *files])
-        if digests.intersection(self.result.get("paths", ())):
+        if watched.intersection(self.result.get("paths", ())):
             Display().warning(runnable(daemon_defaults.RESTART))
         if uploads:
             self.result["paths"] = [*uploads, *self.result.get("paths", [])]
