@@ -263,3 +263,7 @@ class WorkerSettings:
     shuffle_secrets: str = ""  # the directory in which the shuffle service finds each application's secret
     separate_users: bool = False  # run each process as its owner, with the owner's secret; `spark_auth` only sets the cipher
     check_local_writes: bool = True  # fail tasks that write to a local path that the driver does not share
+    tmp_dir: str = ""  # the parent of the jobs' temporary directories
+    # The umask and the resource limits that spark-env.sh changed. A job that the launcher starts does not inherit them.
+    umask: int | None = None
+    ulimits: Mapping[str, tuple[int, int]] = field(default_factory=dict)

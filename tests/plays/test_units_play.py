@@ -337,7 +337,8 @@ def test_limits_and_users_reach_the_daemons_and_the_launcher(rendered, name, lim
     assert len(set(worker.masters)) == 4
     assert worker.launcher == setting(host["socket"], "ListenStream")
     assert "spark-launcher.socket" in words(host["worker"], "Wants")
-    assert set(words(host["launcher@"], "Delegate")) == ({"cpu", "memory"} if limits else set())
+    assert set(words(host["launcher@"], "Delegate")) == {"cpu", "memory"}
+    assert setting(host["launcher@"], "TasksMax") == ("25%" if limits else "infinity")
     assert int(setting(host["launcher@"], "UMask"), 8) == (0o077 if users else 0o022)
 
 

@@ -43,7 +43,7 @@ def main(form):
         assert "HEALTHY: " in type_command("make cluster")
     else:
         assert "WARNING" not in type_command("make lab"), "make lab printed a warning"
-        for path in ("templates", "daemons/sparkd/processes", "tests/vm/sandboxes.py"):
+        for path in ("templates", "daemons/sparkd", "tests/vm/sandboxes.py"):
             output("podman", "cp", CHECKOUT / path, "spark82:/opt")
         subprocess.run(["podman", "exec", "spark82", "python3", "-u", "/opt/sandboxes.py"], check=True)
     type_command("make down")

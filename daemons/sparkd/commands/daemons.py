@@ -118,11 +118,14 @@ def worker(argv: Sequence[str]) -> int:
     if "--help" in argv:
         print(WORKER_HELP)
         return 0
+    from dataclasses import replace
+
     from ..config import limits
     from ..config.loader import gather, worker_settings
 
     found = gather("worker", argv, os.environ)
-    settings = worker_settings(found)
+    umask, ulimits = limits.changes(found.limits)
+    settings = replace(worker_settings(found), umask=umask, ulimits=ulimits)
     found.notes += limits.apply(found.limits)
     _configure_logging(found.environ)
     _log_config_notes(found)

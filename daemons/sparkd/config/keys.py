@@ -562,6 +562,13 @@ SPARKD = (
         W,
     ),
     Key(
+        "java.io.tmpdir",
+        "directory in which a worker creates the temporary directory of each driver and executor",
+        Field(WorkerSettings, "tmp_dir"),
+        roles=W,
+        shown="TMPDIR, a scratch directory or /tmp",
+    ),
+    Key(
         "spark.sparkd.checkLocalWrites",
         "whether executors fail a write to a local path that the driver's host does not share. A job's own value takes precedence",
         Field(WorkerSettings, "check_local_writes"),

@@ -31,6 +31,13 @@ def parse(report: str) -> ProcessLimits:
     return ProcessLimits(int(umask, 8), {number: (soft, hard) for number, (soft, hard) in enumerate(rows)})
 
 
+def changes(limits: ProcessLimits) -> tuple[int | None, dict[str, tuple[int, int]]]:
+    """Return the umask and the limits that differ from this process's. The other values must not override a drop-in of the launcher."""
+    os.umask(own := os.umask(0o077))
+    changed = {str(number): wanted for number, wanted in limits.resources.items() if resource.getrlimit(number) != wanted}
+    return None if limits.umask == own else limits.umask, changed
+
+
 def apply(limits: ProcessLimits) -> list[str]:
     """Apply the limits to this process and its future children. Return a warning for each limit that could not be set."""
     if limits.umask is not None:

@@ -95,7 +95,6 @@ AROUND = (
     ),
     warned("java.security.krb5.*", "the daemons do not support Kerberos; set this in the application's Java options", harmless=("",)),
     warned("javax.net.ssl.*", "the daemons do not use Java key stores; set this in the application's Java options", harmless=("",)),
-    idle("java.io.tmpdir", "applies only to a JVM; drivers and executors inherit TMPDIR"),
     idle("log4j*", "the daemons log to stderr; SPARKD_LOG_LEVEL sets the log level"),
     idle("spark.history.*", "read by the history server", shared=True, same=True),
 )

@@ -10,7 +10,7 @@ import logging
 import os
 import shutil
 import stat
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable
 from itertools import filterfalse
 from operator import sub
 from pathlib import Path
@@ -115,9 +115,9 @@ def _total(spaces: Collection[Space]) -> Space:
 def _usage(directory: Path, launcher: str) -> Space:
     """Return the space that removing a directory frees. A file with several hard links does not count."""
     work = directory / job_dirs.WORK
-    if launcher and any(stat.S_ISDIR(found.st_mode) and ~found.st_mode & 0o050 for _, found in _entries(work)):
+    if launcher and any(stat.S_ISDIR(found.st_mode) and ~found.st_mode & 0o050 for _, found in job_dirs.entries(work)):
         job_dirs.as_owner(launcher, work, "", "-false")  # This deletes nothing, but lets the worker read the job's private directories.
-    return _space(found for _, found in _entries(directory))
+    return _space(found for _, found in job_dirs.entries(directory))
 
 
 def _log_usage(directory: Path) -> Space:
@@ -130,16 +130,6 @@ def _log_usage(directory: Path) -> Space:
 
 def _space(entries: Iterable[os.stat_result]) -> Space:
     return _total([Space(found.st_blocks * 512, 1) for found in entries if stat.S_ISDIR(found.st_mode) or found.st_nlink == 1])
-
-
-def _entries(directory: Path) -> Iterator[tuple[Path, os.stat_result]]:
-    """Yield a directory and everything below it, without following links. A directory is yielded before it is read."""
-    pending = [directory]
-    while pending:
-        path = pending.pop()
-        with contextlib.suppress(OSError):
-            yield path, (found := path.lstat())
-            pending += path.iterdir() if stat.S_ISDIR(found.st_mode) else ()
 
 
 def _directory(layout: Layout, attempt: Path) -> Path:
@@ -163,7 +153,7 @@ def _remove_working_files(directory: Path, launcher: str) -> None:
     with contextlib.suppress(OSError):  # The marker comes first, so that no client fetches a part of the files.
         marker.touch(exist_ok=False)
     # A job of another account could replace a directory with a link, which chmod would follow.
-    for path, found in () if job_dirs.remove(launcher, directory / job_dirs.WORK) else _entries(directory):
+    for path, found in () if job_dirs.remove(launcher, directory / job_dirs.WORK) else job_dirs.entries(directory):
         if stat.S_ISDIR(found.st_mode) and ~found.st_mode & stat.S_IRWXU:  # Jobs can leave read-only directories.
             path.chmod(stat.S_IRWXU)
     for path in filterfalse(working_files.is_kept, directory.iterdir()):

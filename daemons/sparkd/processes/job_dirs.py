@@ -86,6 +86,16 @@ def uid_of(directory: Path, access: int) -> int | None:
     return next((uid for tag, given, uid in entries if (tag, given) == (_USER, access)), None)
 
 
+def entries(directory: Path) -> Iterator[tuple[Path, os.stat_result]]:
+    """Yield a directory and everything below it, without following links. A directory is yielded before it is read."""
+    pending = [directory]
+    while pending:
+        path = pending.pop()
+        with contextlib.suppress(OSError):
+            yield path, (found := path.lstat())
+            pending += path.iterdir() if stat.S_ISDIR(found.st_mode) else ()
+
+
 def writable_directory(launcher: str, logs: Path) -> tuple[Path, Unit | None]:
     """Return the directory that a process can write, and its account's unit or None for the worker's account. Raises KeyError."""
     if (uid := uid_of(logs / WORK, WRITE)) is None:

@@ -7,8 +7,8 @@ Only WORKER_ACCOUNT may connect. The command's account must be in JOBS_GROUP, an
 are used only after the privileges are dropped.
 
 The client sends one line of JSON, with the descriptors for stdout and stderr: {account, cores, memory_mb, files, argv, environment,
-directory}. The empty request {} is a probe. After the first response, each byte from the client is a signal for all of the command's
-processes. If the client closes its side, they are killed. The responses are lines of JSON, which the client merges:
+directory}, and optionally {umask, ulimits}. The empty request {} is a probe. After the first response, each byte from the client is a
+signal for all of the command's processes. If the client closes its side, they are killed. The client merges the responses (JSON lines):
 
   {error, host}             The command did not start. `host` is true if no command could start on this host.
   {pid, cgroup, main_only}  The command started. `pid` is the launcher's, and `cgroup` is the command's, or null without a limit.
@@ -28,6 +28,7 @@ import grp
 import json
 import os
 import pwd
+import resource
 import select
 import signal
 import socket
@@ -116,7 +117,10 @@ class Limits:
 
     def oom(self) -> str:
         """Return "limit" or "host" if the kernel killed a process for lack of memory, and otherwise ""."""
-        events = counters(self.events)
+        try:
+            events = counters(self.events)
+        except OSError:  # systemd has withdrawn the controller.
+            return ""
         if not events.get("oom_kill"):
             return ""
         # The eventfd of cgroup v1 also reports an OOM of a parent cgroup.
@@ -169,9 +173,13 @@ def execute(request: dict[str, Any], account: pwd.struct_passwd, fds: list[int],
     os.umask(0o077)
     for name, text in request["files"].items():
         write(f"{PRIVATE_DIRECTORY}/{name}", text)
-    os.umask(umask)
+    os.umask(umask if request.get("umask") is None else request["umask"])
     os.chdir(request["directory"])
     environment = {"USER": account.pw_name, "LOGNAME": account.pw_name, "HOME": account.pw_dir} | request["environment"]
+    for kind, wanted in request.get("ulimits", {}).items():
+        most = resource.getrlimit(int(kind))[1]
+        soft, hard = (min(value, most, key=lambda limit: limit % 2**64) for value in wanted)  # RLIM_INFINITY can be -1.
+        resource.setrlimit(int(kind), (soft, hard))
     try:
         os.execvpe(request["argv"][0], request["argv"], environment)  # noqa: S606 no shell is needed
     except OSError as error:
@@ -226,7 +234,8 @@ def supervise(link: socket.socket, pid: int, limits: Limits | None) -> None:
         except ChildProcessError:
             return
         if limits:
-            write(*limits.weight)  # `systemctl daemon-reload` resets the weight, which only has an effect on the unit's own cgroup.
+            with contextlib.suppress(OSError):  # The job must continue if systemd withdraws the controller.
+                write(*limits.weight)  # `systemctl daemon-reload` resets the weight, which only has an effect on the unit's own cgroup.
         if link.fileno() not in watched or (limits and limits.oom()):  # cgroup v1 has no memory.oom.group.
             signal_all(signal.SIGKILL)
         for fd in select.select(watched, [], [], interval_s)[0]:
@@ -289,7 +298,9 @@ def serve(link: socket.socket, worker: str, group: str) -> None:
     respond(link, pid=os.getpid(), cgroup=limits and limits.job, main_only=MAIN_ONLY)
     if pid:
         supervise(link, pid, limits)
-        cpu_s = (limits and usage(limits.job)[1]) or sum(os.times()[2:4])
+        cpu_s = sum(os.times()[2:4])
+        with contextlib.suppress(OSError):
+            cpu_s = (limits and usage(limits.job)[1]) or cpu_s
         respond(link, cpu_s=cpu_s, oom=limits and limits.oom(), peak_mb=limits and limits.peak_mb())
 
 

@@ -25,7 +25,7 @@ from ..core.values import ApplicationDescription, DriverDescription, ProcessRef,
 from ..settings import WorkerSettings
 from ..util.clock import wall_ms
 from . import restart_policy as ends
-from . import scratch, shuffle_files, survivors
+from . import scratch, shuffle_files, survivors, temporary
 from .active_process import ActiveProcess, TerminationRequested
 from .files import Layout, cannot_write, directory_name, read_json
 from .host_health import HostHealth
@@ -265,8 +265,9 @@ class Pool:
                     forget_secrets(self.layout.attempt(process.ref))
 
     async def sweep(self) -> None:
-        """Remove scratch directories that no application needs any more. This can take minutes."""
+        """Remove the scratch and temporary directories that no job needs any more. This can take minutes."""
         await asyncio.to_thread(scratch.sweep, self.layout, {ref.owner for ref in self.active}, self.settings.launcher)
+        await asyncio.to_thread(temporary.sweep, self.layout, self.active, self.settings.launcher)
 
     def _adopt(self, known: JournaledProcess) -> None:
         process = ActiveProcess(known.report, adopted=True, wait_s=known.wait_s, end=known.end)
@@ -431,8 +432,7 @@ class Pool:
                     # worker, for example after a reported launch failure. Wait for contact with a leader to avoid starting it twice.
                     if process.adopted:
                         await process.unless_terminated(self.leader_contact.wait())
-                    # Prepare again if the last preparation failed, or if the downloaded jar or program was deleted.
-                    if not isinstance(order, ShimSpec) or (order.fetched is not None and not order.fetched.exists()):
+                    if not isinstance(order, ShimSpec) or not await process.unless_terminated(self._reuse(process, order)):
                         order = await self._prepare(process)
                     exit_ = order if isinstance(order, Exit) else await self._run(process, order)
                 if exit_.lost or exit_.message:  # Otherwise the shim has seen all processes exit.
@@ -458,6 +458,12 @@ class Pool:
                 over = ends.unprepared(process, str(error), isinstance(error, HostLaunchError), await self.health.check_now())
                 await self._finish(process, over.state, over.message)
                 return
+
+    async def _reuse(self, process: ActiveProcess, order: ShimSpec) -> bool:
+        """Empty the temporary directory for a restart. Return False if that directory or the downloaded jar or program was deleted."""
+        if order.fetched is not None and not order.fetched.exists():
+            return False
+        return bool(await in_own_thread(temporary.renew, self.layout.attempt(process.ref), self.settings.launcher))
 
     async def _prepare(self, process: ActiveProcess) -> ShimSpec | Exit:
         """Return a process's command, or the failure if the start is retried. Raises FetchError, LaunchError, TerminationRequested."""
@@ -643,6 +649,7 @@ class Pool:
         if process.run is not None:
             process.run.close()
         forget_secrets(self.layout.attempt(process.ref))
+        await in_own_thread(temporary.remove, self.layout.attempt(process.ref), self.settings.launcher)
         if process.ref.kind == "driver" and self.settings.separate_users:  # Such a driver has scratch directories of its own.
             self._finished_apps.add(process.ref.owner)
         await self._remove_scratch_if_unused(process.ref.owner)

@@ -23,9 +23,10 @@ from ..rpc.spark import codec
 from ..rpc.spark.messages import AppDescription, MessageError
 from ..rpc.suid.lines import SparkVersions
 from ..settings import WorkerSettings
-from . import job_dirs, job_files, scratch, survivors, working_files
+from . import job_dirs, job_files, scratch, survivors, temporary, working_files
 from .active_process import ActiveProcess
 from .files import Layout, cannot_write, write_private
+from .launcher_client import in_own_thread
 from .launching import driver, executor, launch, security, staging
 from .launching.homes import Homes, NoSuchSpark
 from .launching.launch import HostLaunchError
@@ -86,7 +87,8 @@ class Preparer:
 
     def _unit(self, process: ActiveProcess, files: Mapping[str, str]) -> Unit:
         account, limit_mb = process.run_as.account if process.run_as else "", process.report.memory_mb if process.heap_mb else 0
-        return Unit(self.settings.launcher, account, process.report.cores, limit_mb, files)
+        umask = None if process.run_as else self.settings.umask  # A separate user keeps the unit's private umask.
+        return Unit(self.settings.launcher, account, process.report.cores, limit_mb, files, umask, self.settings.ulimits)
 
     def _make_directory(self, process: ActiveProcess, logs: Path) -> Path:
         """Create a process's directories, and return the one that the process can write. Raises LaunchError, OSError."""
@@ -131,6 +133,7 @@ class Preparer:
         if process.run_as is not None:
             dirs = await self._scratch(process) if scratch.roots_of(self.settings) else ()
             place = await asyncio.to_thread(self._as_owner, place, process.run_as, dirs)
+        place = await self._with_tmp_dir(place, process)
         auth = security.with_secret(self.settings.spark_auth, process.run_as)
         request = driver.Request(process.ref, description, command, place, str(directory), auth, process.report.resources)
         if process.run_as is None:
@@ -155,10 +158,21 @@ class Preparer:
         elif self.shuffle is not None and place.spark_home:
             roots = scratch.roots_of(self.settings) or (str(self.layout.root),)
             await self.shuffle.ready(place.spark_home, launch.base_environment(place, {}), roots)
-        report = process.report
+        place, report = await self._with_tmp_dir(place, process), process.report
         heap_mb = process.heap_mb or report.memory_mb
         what = (process.ref, process.profile_id, report.cores, heap_mb, described.command, place, dirs, report.resources)
         return await asyncio.to_thread(executor.executor, *what)
+
+    async def _with_tmp_dir(self, place: launch.LaunchContext, process: ActiveProcess) -> launch.LaunchContext:
+        """Return a launch context with a new temporary directory. Raises LaunchError."""
+        settings, attempt, run_as = self.settings, self.layout.attempt(process.ref), process.run_as
+        path = await in_own_thread(lambda: temporary.make(attempt, settings, _account(run_as).pw_uid if run_as else None))
+        if not isinstance(path, Path):
+            return place
+        # Hadoop's S3 client buffers its uploads in LOCAL_DIRS. They can be too large for other disks.
+        buffers = {"LOCAL_DIRS": str(path)} if path.parent in map(Path, scratch.roots_of(settings)) else {}
+        environment = {**buffers, **place.environment, "TMPDIR": str(path)}
+        return dataclasses.replace(place, environment=environment, tmp_dir=str(path), shared_tmp_dir=settings.tmp_dir)
 
     async def _scratch(self, process: ActiveProcess) -> tuple[str, ...]:
         """Return the scratch directories of a process's application or driver, creating them if necessary."""

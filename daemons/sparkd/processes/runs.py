@@ -59,6 +59,7 @@ class Unit:
 
     socket: the launcher's socket. account: the Unix account, or "" for the worker's own. memory_mb: the memory limit, or 0 for none.
     files: names and contents of private files, which the command finds in PRIVATE_DIRECTORY.
+    umask, ulimits: override the settings of the unit file. `ulimits` has the soft and the hard limit by resource number.
     """
 
     socket: str
@@ -66,6 +67,8 @@ class Unit:
     cores: int = 1
     memory_mb: int = 0
     files: Mapping[str, str] = field(default_factory=dict, repr=False)
+    umask: int | None = None
+    ulimits: Mapping[str, Sequence[int]] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)

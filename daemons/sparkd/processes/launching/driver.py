@@ -12,6 +12,7 @@ import json
 import logging
 import re
 import shutil
+import signal
 import sys
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -115,6 +116,8 @@ async def prepare_as_owner(request: Request, unit: Unit) -> launch.Launch:
         response = codec.decode(_Response, json.loads(last))
     except (ValueError, RecursionError):
         why = "" if last.startswith(b"{") else f": {last[-300:].decode(errors='replace')}"  # A truncated response contains secrets.
+        if code == -signal.SIGKILL and unit.memory_mb:
+            why = f"; it probably exceeded the driver's memory limit of {unit.memory_mb} MiB, so raise --memory"
         raise TransientLaunchError(f"the driver's preparation as {unit.account} gave no valid result (exit code {code}){why}") from None
     if (plan := response.plan) is None:
         kinds = (TransientLaunchError, TransientFetchError) if response.transient else (LaunchError, FetchError)

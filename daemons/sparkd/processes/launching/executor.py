@@ -15,7 +15,7 @@ from ...rpc.spark.auth_settings import SECRET_VARIABLE
 from ...rpc.spark.messages import Command
 from ..discovery import RESOURCES_FILE, allocation
 from . import java
-from .launch import Launch, LaunchContext, LaunchError, base_environment, check
+from .launch import Launch, LaunchContext, LaunchError, base_environment, check, with_tmp_dir
 from .security import authenticates
 from .staging import JOB_VARIABLE
 
@@ -55,7 +55,7 @@ def executor(
     url = f"{place.web_ui}/logPage/?appId={ref.owner}&executorId={ref.number}&logType="
     environment = base_environment(place, {})
     library = java.library_path(command.library_path_entries, command.environment, environment)
-    if dirs:  # Hadoop's S3 client buffers its uploads there.
+    if dirs:  # Hadoop's S3 client buffers its uploads there if the temporary directory is not on a scratch disk.
         environment.setdefault("LOCAL_DIRS", ",".join(dirs))
     environment |= command.environment
     environment |= {"SPARK_EXECUTOR_DIRS": ":".join(dirs), "SPARK_LAUNCH_WITH_SCALA": "0"}
@@ -75,7 +75,9 @@ def executor(
         command.main_class,
         (*(placeholders.get(text, text) for text in command.arguments), *more),
         class_path_entries=command.class_path_entries,
-        java_opts=tuple(option for option in (*defaults, *options) if not option.startswith("-Dspark.authenticate.secret")),
+        java_opts=tuple(
+            option for option in with_tmp_dir((*defaults, *options), place) if not option.startswith("-Dspark.authenticate.secret")
+        ),
     )
     try:
         trusted = base_environment(place, {}) if place.as_owner else None

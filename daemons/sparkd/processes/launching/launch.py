@@ -35,7 +35,10 @@ DRIVER_RESOURCES = "spark.driver.resourcesFile"
 WRAPPER = "org.apache.spark.deploy.worker.DriverWrapper"
 #: Environment variables that describe the submitter's host. They are removed from a submission.
 #: Spark's StandaloneRestServer also removes SPARK_LOCAL_IP and SPARK_LOCAL_HOSTNAME.
-SUBMITTER_VARIABLES = frozenset(("SPARK_HOME", "SPARK_CONF_DIR", "SPARK_ENV_LOADED", "SPARK_LOCAL_IP", "SPARK_LOCAL_HOSTNAME"))
+SUBMITTER_VARIABLES = frozenset(
+    ("SPARK_HOME", "SPARK_CONF_DIR", "SPARK_ENV_LOADED", "SPARK_LOCAL_IP", "SPARK_LOCAL_HOSTNAME", "TMPDIR", "LOCAL_DIRS")
+)
+TMP_OPTION = "-Djava.io.tmpdir="
 #: Options that Spark needs on Java 17 and later (org.apache.spark.launcher.JavaModuleOptions). The first makes older JVMs ignore the rest.
 MODULE_OPTIONS = (
     "-XX:+IgnoreUnrecognizedVMOptions",
@@ -88,6 +91,8 @@ class LaunchContext:
     auth_secret: str = field(default="", repr=False)  # spark.authenticate.secret, or "" if authentication is disabled.
     as_owner: bool = False  # The process runs in its owner's account, so the worker must not open paths that the process chose.
     check_local_writes: bool = True  # The executors' default for spark.sparkd.checkLocalWrites.
+    tmp_dir: str = ""  # The process's own temporary directory.
+    shared_tmp_dir: str = ""  # The cluster's java.io.tmpdir, which `tmp_dir` replaces in the process's options.
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,6 +133,8 @@ def driver(
         place = dataclasses.replace(place, local_dirs="")
     environment = base_environment(place, given if command is None else _of_this_host(given))
     environment |= {"SPARK_DRIVER_ID": ref.owner, "SPARKD_ATTEMPT": str(ref.number)}
+    if place.tmp_dir:  # PySpark, and a command's own spark-submit, start their JVM with these options.
+        environment["SPARK_SUBMIT_OPTS"] = f"{environment.get('SPARK_SUBMIT_OPTS', '')} {shlex.quote(TMP_OPTION + place.tmp_dir)}".lstrip()
     if place.web_ui:  # The driver's web UI links to these log URLs (org.apache.spark.deploy.worker.DriverRunner).
         url = f"{place.web_ui}/logPage/?driverId={ref.owner}&attempt={ref.number}&logType="
         environment |= {"SPARK_DRIVER_LOG_URL_STDERR": f"{url}stderr", "SPARK_DRIVER_LOG_URL_STDOUT": f"{url}stdout"}
@@ -219,6 +226,15 @@ def base_environment(place: LaunchContext, own: Mapping[str, str]) -> dict[str, 
     return environment
 
 
+def with_tmp_dir(options: Sequence[str], place: LaunchContext) -> list[str]:
+    """Return JVM options that select the process's temporary directory, unless the job has chosen another directory."""
+    return [TMP_OPTION + place.tmp_dir, *_without_shared_tmp_dir(options, place)] if place.tmp_dir else list(options)
+
+
+def _without_shared_tmp_dir(options: Sequence[str], place: LaunchContext) -> list[str]:
+    return [option for option in options if not place.tmp_dir or option != TMP_OPTION + place.shared_tmp_dir]
+
+
 def names_scratch(description: DriverDescription, command: Command | None) -> bool:
     """Return whether the driver sets spark.local.dir in its properties or JVM options."""
     options = description.java_options if command is None else command.java_opts
@@ -274,7 +290,7 @@ def _jvm(
     arguments = tuple(jar if text == "{{USER_JAR}}" else text for text in command.arguments)
     # Spark 3.5 needs MODULE_OPTIONS to start on Java 17. Add them, because the driver command that spark-submit sends omits them
     # (org.apache.spark.deploy.ClientEndpoint).
-    options = (*(option for option in MODULE_OPTIONS if option not in command.java_opts), *command.java_opts)
+    options = (*(option for option in MODULE_OPTIONS if option not in command.java_opts), *with_tmp_dir(command.java_opts, place))
     try:
         if place.spark_home:
             filled = dataclasses.replace(command, arguments=arguments, java_opts=options)
@@ -313,11 +329,11 @@ def _python(
     files: dict[str, str] = {}
     for key in filter(own.get, JAVA_OPTION_KEYS):  # Spark's launcher puts these options on the command line of that JVM.
         try:
-            name = f"{java.OPTIONS_FILE}.{key}"
-            visible, hidden = java.private_options(java.executable(environment), launcher_options(own[key]), place.private, name)
+            name, given = f"{java.OPTIONS_FILE}.{key}", launcher_options(own[key])
+            visible, hidden = java.private_options(java.executable(environment), _without_shared_tmp_dir(given, place), place.private, name)
         except (ValueError, java.JavaError) as error:
             raise LaunchError(f"{key} cannot be used: {error}") from error
-        if hidden:
+        if visible != list(given):
             own[key], files = shlex.join(visible), files | hidden
     options, written = _submit_options(own, place)
     environment["PYSPARK_SUBMIT_ARGS"] = shlex.join([*options, "pyspark-shell"])
