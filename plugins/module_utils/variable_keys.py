@@ -49,6 +49,8 @@ SPARKD_OPTIONS = {
     "spark.sparkd.oidc.viewerGroups": "spark_oidc_viewer_groups",
     "spark.sparkd.oidc.operatorGroups": "spark_oidc_operator_groups",
     "spark.sparkd.oidc.caFile": "spark_oidc_ca_file",
+    "spark.sparkd.maxQueuedDriversPerUser": "spark_max_queued_drivers_per_user",
+    "spark.sparkd.usersTakeTurns": "spark_users_take_turns",
     "spark.sparkd.reservation.delay": "spark_reservation_delay_s",
     "spark.sparkd.maxGracePeriod": "spark_max_grace_period_s",
     "spark.sparkd.preemption.gracePeriod": "spark_preemption_grace_s",

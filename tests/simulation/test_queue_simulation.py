@@ -8,6 +8,7 @@ from __future__ import annotations
 import random
 from collections import Counter
 from collections.abc import Iterator
+from dataclasses import replace
 
 import pytest
 from core_harness import CoreHarness, a_driver, an_app
@@ -40,9 +41,10 @@ def random_policy(chance: random.Random) -> Policy:
 class Scenario(CoreHarness):
     """A cluster that checks the safety invariants after every event."""
 
-    def __init__(self, seed: int, queues: bool = True) -> None:
+    def __init__(self, seed: int, queues: bool = True, turns: bool = False) -> None:
         self.chance = random.Random(seed)  # noqa: S311 a reproducible scenario
-        super().__init__(random_policy(self.chance) if queues else Policy(reservation_delay_s=2.0))
+        policy = random_policy(self.chance) if queues else Policy(reservation_delay_s=2.0)
+        super().__init__(replace(policy, users_take_turns=True, max_queued_per_user=60) if turns else policy)
         self.names = ["", *(queue.name for queue in self.policy.queues)]
         self.notified: dict[ProcessRef, float] = {}
         self.happened: Counter[str] = Counter()
@@ -55,7 +57,11 @@ class Scenario(CoreHarness):
 
     def handle(self, event: Event, stored: bool = True) -> Outcome:
         before = self.statuses()
+        if self.policy.users_take_turns and isinstance(event, events.SubmitDriver):
+            event = replace(event, description=replace(event.description, submitted_by=self.chance.choice("aabc")))
         outcome = super().handle(event, stored)
+        queued = Counter(filter(None, (one.description.submitted_by for one in self.cluster.waiting_drivers())))
+        assert {user: len(ids) for user, ids in self.cluster._state.turns.queued.items()} == queued
         after = self.statuses()
         for name, status in after.items():
             assert status.used.plus(status.preempted) == self.held_by(name)
@@ -218,11 +224,11 @@ class Scenario(CoreHarness):
                 assert not (entitled and free.covers(size)), f"{name} does not reach its guarantee"
 
 
-@pytest.mark.parametrize("part", range(PARTS))
+@pytest.mark.parametrize("part", range(PARTS + 1))
 def test_maximums_hold_and_guarantees_are_reached(part: int) -> None:
     happened: Counter[str] = Counter()
     for seed in SEEDS[part::PARTS]:
-        scenario = Scenario(seed)
+        scenario = Scenario(seed, turns=part == PARTS)
         try:
             for _ in range(STEPS):
                 scenario.step()
@@ -235,10 +241,10 @@ def test_maximums_hold_and_guarantees_are_reached(part: int) -> None:
     assert (+happened).keys() == {"preempted", "failover during preemption", "waits within its guarantee", *reserved}
 
 
-@pytest.mark.parametrize("queues", [False, True], ids=["without queues", "with queues"])
-def test_a_burst_of_cluster_mode_jobs_finishes(queues: bool) -> None:
+@pytest.mark.parametrize(("queues", "turns"), [(False, False), (True, False), (True, True)], ids=["without queues", "with queues", "turns"])
+def test_a_burst_of_cluster_mode_jobs_finishes(queues: bool, turns: bool) -> None:
     for seed in SEEDS[: max(1, len(SEEDS) // 10)]:
-        harness = Scenario(seed, queues)
+        harness = Scenario(seed, queues, turns)
         chance = harness.chance
         sizes = {}
         for _ in range(sum(worker.info.cores for worker in harness.workers.values()) + 3):

@@ -8,9 +8,10 @@ import pytest
 from test_preflight_rules import LAB, inventory, one, preflight_rules
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import java_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import sparkd_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.queues import queue_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import queues as preflight_queues
-from sparkd.config.loader import ConfigError, load_master
+from sparkd.config.loader import ConfigError, gather, load_master, master_settings
 from sparkd.core.values import Policy, Queue
 
 QUEUES = {"etl": {"guarantee": 62.5, "maximum": "80%"}, "default": {"order": "FAIR", "preemptible": "yes"}, "ad-hoc": None, 2024: {}}
@@ -68,3 +69,22 @@ def test_a_negative_time_is_rejected(name: str) -> None:
 def test_a_master_does_not_start_with_a_misspelled_setting() -> None:
     with pytest.raises(ConfigError, match=r"spark\.sparkd\.queue\.a\.max = '5'.*guarantee, maximum, order, preemptible"):
         policy_of("-Dspark.sparkd.queue.a.max=5")
+
+
+@pytest.mark.parametrize(
+    ("guarantee", "maximum", "advice"), [(0.6, 1.0, ["60", "100"]), (0.5, 80, ["50"]), ("0.5%", "1%", []), (1, 50, []), (0, 100, [])]
+)
+def test_shares_that_look_like_fractions_cause_a_warning(guarantee: Any, maximum: Any, advice: list[str]) -> None:
+    queues = {"a": {"guarantee": guarantee, "maximum": maximum}}
+    found = problems({"spark_queues": queues, "spark_daemons": "sparkd"})
+    assert [each.fix.split()[1] for each in found] == advice and all(each.warning for each in found)
+    master_settings(config := gather("master", ["--host", "127.0.0.1"], {"SPARK_MASTER_OPTS": java_options(queue_options(queues))}))
+    assert sum("is read as" in note for note in config.notes) == len(advice)
+
+
+def test_the_settings_for_users_reach_the_master() -> None:
+    policy = policy_of(java_options(sparkd_options({"spark_max_queued_drivers_per_user": 9, "spark_users_take_turns": True}, "master")))
+    assert (policy.max_queued_per_user, policy.users_take_turns, policy.queues) == (9, True, (Queue("default", 100),))
+    assert not sparkd_options({"spark_max_queued_drivers_per_user": 0, "spark_users_take_turns": False}, "master")
+    found = one(preflight_rules.check(inventory(LAB, {"spark_max_queued_drivers_per_user": -1, "spark_daemons": "sparkd"})))
+    assert found.variable.startswith("spark_max_queued_drivers_per_user") and not found.warning

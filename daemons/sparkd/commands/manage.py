@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import contextlib
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
@@ -182,10 +183,48 @@ def _kill(client: Client, entity: str, give_up: bool) -> str:
             raise (no_driver if refusal.status in (404, 405) else refusal) from None
 
 
+def _add_filters(options: argparse.ArgumentParser) -> None:
+    options.add_argument("--user", help="select the drivers and applications of this user")
+    options.add_argument("--state", help="select entries in this state, such as SUBMITTED or RUNNING")
+    options.add_argument("--queue", help="select the drivers and applications in this queue")
+
+
+def _state(args: argparse.Namespace) -> str:
+    """Return the value of --state, or "". Raises UsageError."""
+    from ..core.states import ApplicationState, DriverState, WorkerState
+
+    states = sorted({str(state) for kind in (DriverState, ApplicationState, WorkerState) for state in kind})
+    if (state := str(args.state or "").upper()) and state not in states:
+        raise UsageError(f"--state {args.state} is not a known state. Use one of {', '.join(states)}.")
+    return state
+
+
+def _matching(rows: Sequence[Mapping[str, Any]], args: argparse.Namespace) -> list[Mapping[str, Any]]:
+    """Return the rows that match all filters. The client must filter, because an older master would ignore a filter."""
+    from ..core.submitter import user_of
+
+    return [
+        row
+        for row in rows
+        if (not args.state or row.get("state") == args.state.upper())
+        and (not args.queue or (row.get("queue") or "default") == args.queue)
+        and (not args.user or user_of(str(_first(row, "owner", "submitted_by", "user"))) == args.user)
+    ]
+
+
+def _selected_ids(client: Client, args: argparse.Namespace) -> list[str]:
+    """Return the matching active drivers and client-mode applications. Waiting work comes first, so that it cannot take freed capacity."""
+    state = _state(args)
+    rows = [*client.drivers(state), *(row for row in client.applications(state) if not row.get("driver"))]
+    active = [row for row in _matching(rows, args) if row["state"] not in ("FINISHED", "FAILED", "KILLED", "ERROR")]
+    return [row["id"] for row in sorted(active, key=lambda row: row["state"] in ("RUNNING", "UNKNOWN"))]
+
+
 def kill(argv: list[str]) -> int:
     """Kill drivers and applications."""
     options = parser("kill", "Kill drivers or applications. Run `sparkd list` to confirm that they have terminated.")
-    options.add_argument("ids", nargs="+", metavar="ID", help="driver or application id")
+    options.add_argument("ids", nargs="*", metavar="ID", help="driver or application id")
+    _add_filters(options)
     options.add_argument(
         "--give-up",
         action="store_true",
@@ -194,48 +233,51 @@ def kill(argv: list[str]) -> int:
     )
     add_client(options)
     args = options.parse_args(argv)
+    filters = [value for value in (args.user, args.state, args.queue) if value is not None]
+    if bool(args.ids) == bool(filters) or not all(filters):  # An empty shell variable must not widen the selection.
+        raise UsageError("Pass either ids, or any of --user, --state and --queue with a value that is not empty.")
     client = create_client(args)
     from ..client.rest import Refused
 
     answers, failed = {}, False
-    for entity in args.ids:
+    for entity in args.ids or _selected_ids(client, args):
         try:
             answers[entity] = {"ok": True, "message": _kill(client, entity, args.give_up)}
         except Refused as refusal:
             if refusal.status in (401, 403):
                 raise
-            failed = True
+            failed |= bool(args.ids) or refusal.status not in (404, 409)  # Selected work may have finished since the listing.
             answers[entity] = {"ok": False, "message": str(refusal)}
         if not args.json:
             print(plain(f"{entity}: {answers[entity]['message']}"))
     if args.json:
         print_json(answers)
+    elif not answers:
+        print("no active driver or client-mode application matches")
     return 1 if failed else 0
 
 
 def listing(argv: list[str]) -> int:
     """Show tables of drivers, applications and workers."""
-    from ..core.states import ApplicationState, DriverState, WorkerState
-
-    states = sorted({str(state) for kind in (DriverState, ApplicationState, WorkerState) for state in kind})
     options = parser("list", "List drivers, workers and applications.")
     options.add_argument(
         "what", nargs="?", choices=("drivers", "workers", "applications", "all"), default="all", help="what to list (default: all)"
     )
-    options.add_argument("--state", default="", help="list only entries in this state, such as RUNNING")
+    _add_filters(options)
     add_client(options)
     args = options.parse_args(argv)
-    if args.state and args.state.upper() not in states:
-        raise UsageError(f"--state {args.state} is not a known state. Use one of {', '.join(states)}.")
+    state = _state(args)
+    if (only_jobs := args.user or args.queue) and args.what == "workers":
+        raise UsageError("--user and --queue apply only to drivers and applications.")
     client = create_client(args)
     kinds = {
         "workers": (client.workers, _workers),
-        "drivers": (lambda: client.drivers(args.state), _drivers),
-        "applications": (lambda: client.applications(args.state), _applications),
+        "drivers": (lambda: client.drivers(state), _drivers),
+        "applications": (lambda: client.applications(state), _applications),
     }
-    found = {name: fetch() for name, (fetch, _) in kinds.items() if args.what in (name, "all")}
-    if args.state:
-        found = {name: [row for row in rows if row.get("state") == args.state.upper()] for name, rows in found.items()}
+    if only_jobs:
+        del kinds["workers"]
+    found = {name: _matching(fetch(), args) for name, (fetch, _) in kinds.items() if args.what in (name, "all")}
     if args.json:
         print_json(found if args.what == "all" else found[args.what])
         return 0

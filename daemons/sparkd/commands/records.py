@@ -63,7 +63,8 @@ def run(argv: list[str]) -> int:
 
     settings = load_recovery(["--properties-file", args.properties_file] if args.properties_file else [], os.environ)
     from ..coordination import backup_io
-    from ..coordination.backup import restored_from
+    from ..coordination.backup import missing_uploads, restored_from
+    from ..uploads.store import directory_of
 
     if args.what == "export":
         found = backup_io.read(settings)
@@ -77,9 +78,10 @@ def run(argv: list[str]) -> int:
     before = backup_io.read(settings)
     already_restored = args.resume and restored_from(before, backup)
     outcome = ["this backup is already restored: the store is unchanged"] if already_restored else _import(settings, backup, before, args)
-    _show(backup, args.json, already_restored=already_restored, outcome=outcome, ignored=args.ignore_application)
+    missing = missing_uploads(before if already_restored else backup, {path.name for path in directory_of(settings).glob("*")})
+    _show(backup, args.json, already_restored=already_restored, outcome=outcome, ignored=args.ignore_application, missing_uploads=missing)
     if not args.json:
-        print("\n".join(outcome))
+        print("\n".join(outcome + missing))
     return 0
 
 

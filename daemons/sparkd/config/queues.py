@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 from collections.abc import Mapping
 from dataclasses import replace
@@ -37,6 +38,20 @@ QUEUE_KEYS = (
         "whether each new driver and executor gets a memory limit, which the scheduler counts instead of the heap. "
         f"Only workers with {LAUNCHER} then get work",
         Field(Policy, "memory_limits"),
+        v.boolean,
+        M,
+    ),
+    Key(
+        "spark.sparkd.maxQueuedDriversPerUser",
+        "a user's new drivers are rejected while that user has this many queued drivers; 0 means no limit",
+        Field(Policy, "max_queued_per_user"),
+        v.IntegerRange(0),
+        M,
+    ),
+    Key(
+        "spark.sparkd.usersTakeTurns",
+        "whether the users of a queue take turns in starting drivers. Without queues, this defines the queue `default`",
+        Field(Policy, "users_take_turns"),
         v.boolean,
         M,
     ),
@@ -104,9 +119,27 @@ def parse_queues(properties: Mapping[str, str]) -> tuple[tuple[Queue, ...], dict
     return tuple(queues.values()), errors
 
 
+def fractions(properties: Mapping[str, str]) -> dict[str, str]:
+    """Return a warning for each share that looks like a fraction: it is below 1 without a percent sign, or 1 if no share is larger."""
+    shares = {}
+    for key, text in properties.items():
+        with contextlib.suppress(ValueError):
+            if key.endswith((".guarantee", ".maximum")):
+                shares[key] = percent(text)
+    return {
+        key: f"is read as {share:g}% of the cluster; write {share * 100:g} for {share * 100:g}%, or {share:g}% to keep the value"
+        for key, share in shares.items()
+        if "%" not in properties[key] and (0 < share < 1 or share == max(shares.values()) == 1)
+    }
+
+
 def with_queues(policy: Policy, found: ParsedConfig) -> Policy:
     """Return `policy` with the configured queues, and record errors in `found`."""
-    queues, errors = parse_queues({key: setting.text for key, setting in found.settings.items() if key.startswith(PREFIX)})
+    properties = {key: setting.text for key, setting in found.settings.items() if key.startswith(PREFIX)}
+    queues, errors = parse_queues(properties)
+    found.notes += [f"{key} {warning}" for key, warning in fractions(properties).items()]
+    if policy.users_take_turns and not queues:  # Without queues, one user's drivers would go ahead of all applications.
+        queues = (Queue(DEFAULT_QUEUE, 100),)
     for key, error in errors.items():
         found.wrong(key, error)
         if error == NO_SUCH_KEY:

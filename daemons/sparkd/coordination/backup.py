@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..core.uploads import RESUBMISSION
 from ..core.values import Record
 from . import epoch as epochs
 from . import records
@@ -186,6 +187,19 @@ def with_origin(backup: Backup) -> dict[tuple[str, str], bytes]:
 
 def _counters(raw: bytes) -> records.Decoded:
     return records.decode(raw, *COUNTERS)
+
+
+def missing_uploads(backup: Backup, stored: Collection[str], most: int = 50) -> list[str]:
+    """Return the report on the unfinished drivers that have an upload whose hash is not in `stored`. It names up to `most` drivers."""
+    active = (one for one in backup.records() if one.kind == "driver" and not over(one.kind, one.record))
+    ids = [one.id for one in active if any(each["sha256"] not in stored for each in one.record.get("description", {}).get("uploads", ()))]
+    if not ids:
+        return []
+    return [
+        f"Drivers whose uploaded files are missing on this master: {len(ids)} ({', '.join(ids[:most])}{', ...' * (len(ids) > most)}).",
+        "A backup contains no uploads. If such a driver starts and no master has its files, it waits for 10 minutes and then fails.",
+        f"{RESUBMISSION}.",
+    ]
 
 
 def summary(backup: Backup) -> list[str]:

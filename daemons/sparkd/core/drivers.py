@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import deque
 from dataclasses import replace
 
-from . import applications, attempts, backoff, crash_loop, ids, job_options, limits, memory_limits, stale_restore
+from . import applications, attempts, backoff, crash_loop, ids, job_options, limits, memory_limits, stale_restore, uploads
 from .bulk import take
 from .effects import Answer, EndProcess, LaunchDriver
 from .entities import Driver, Worker, shortened
@@ -334,8 +334,10 @@ def _report_current_attempt(
         _copy_progress(driver, process)
         driver.confirmed = True
         backoff.runs(cluster, worker, driver.ref, now)
-        if driver.state is DriverState.UNKNOWN or new_run:
+        if driver.state is DriverState.UNKNOWN or new_run or driver.message == uploads.WAITING:
             driver.message = ""
+        if process.awaits_uploads:
+            driver.message = uploads.WAITING
         if process.backoff_s and process.exit_code is None:  # No log has the reason for a failed start.
             driver.message = process.message
         cluster.move_driver(driver, event, now, f"attempt {driver.attempt} is running on {worker.id}")
@@ -601,7 +603,8 @@ def launch(cluster: ClusterState, driver: Driver, worker: Worker, now: Now) -> i
         one.until_s = max(one.until_s, now.boot_s + FIRST_EXECUTOR_S)
         driver.lacks_executors = "spark.executor.cores" not in driver.description.properties
         cluster.spark_driver_started_s[one.request.queue] = now.boot_s
-    cluster.driver_queue.remove(driver.id)
+    cluster.dequeue(driver)
+    cluster.turns.started(driver, cluster.ledger.queue_of(driver))
     cluster.assign(driver, worker)
     cluster.move_driver(driver, DriverEvent.ASSIGNED, now, f"attempt {driver.attempt} assigned to {worker.id}")
     driver.launched_ms = now.wall_ms

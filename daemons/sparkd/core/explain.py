@@ -18,6 +18,7 @@ from .scheduling.scheduler import limit
 from .state import ClusterState
 from .states import ApplicationState, DriverState, ExecutorState, WorkerState
 from .transitions import Step
+from .uploads import WAITING
 from .values import OR, Now, exit_status
 
 #: Maximum number of workers, applications or drivers that an explanation lists by name.
@@ -265,6 +266,8 @@ def _explain_driver(cluster: ClusterState, driver: Driver, ahead: int | None) ->
         sentences.append(f"The worker is not responding. The worker timeout is {cluster.policy.worker_timeout_s:g} s.")
     elif not driver.confirmed:
         sentences.append("The worker has not reported the driver as running yet.")
+    elif driver.message == WAITING:
+        sentences.append(f"{WAITING}.")
     elif driver.message:
         sentences.append(f"Its last run failed: {driver.message}.")
     if driver.runs > 1:
@@ -282,7 +285,9 @@ def _why_queued(cluster: ClusterState, driver: Driver, ahead: int | None) -> lis
     sentences = []
     if ahead is None:
         ahead = cluster.driver_queue.ahead(driver.id)
-    if ahead:
+    if cluster.policy.users_take_turns:
+        sentences.append("The users of its queue take turns, and each user's drivers start in the order of their submission.")
+    elif ahead:
         sentences.append(f"{ahead} driver(s) are ahead of it in the queue.")
     if cluster.placed_drivers >= limit(cluster.policy.max_drivers):
         sentences.append(f"The limit on running drivers has been reached: spark.deploy.maxDrivers is {cluster.policy.max_drivers}.")

@@ -1,20 +1,20 @@
-"""Decides which completed drivers are dropped first when the history or the store is full."""
+"""Decides which completed drivers and applications are dropped first when the history or the store is full."""
 
 from __future__ import annotations
 
 import heapq
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
-from .entities import Driver
+from .entities import Application, Driver
 from .states import DriverState
-from .submitter import user_of
+from .submitter import user_of_driver
 
 #: A driver counts as recently finished for this many milliseconds. During that time, a client may still be polling for its result.
 RECENT_MS = 60_000
 
 
 def _user(driver: Driver) -> str:
-    return driver.description.owner or user_of(driver.description.submitted_by)
+    return user_of_driver(driver.description)
 
 
 def _failed(driver: Driver) -> bool:
@@ -57,3 +57,11 @@ def _of_user(successes: dict[str, Driver], failures: dict[str, Driver], now_ms: 
         yield from heapq.merge(failures.values(), recent, key=lambda driver: driver.end_order)
 
     return zip(range(total, 0, -1), ordered(), strict=True)
+
+
+def applications_to_drop(completed: Iterable[Application]) -> Iterator[str]:
+    """Yield the ids of applications in the order of their eviction. Each is the oldest of the owner who then has the most."""
+    owners: dict[str, list[str]] = {}
+    for application in completed:
+        owners.setdefault(application.description.owner, []).append(application.id)
+    return (app_id for _, app_id in heapq.merge(*(enumerate(ids, -len(ids)) for ids in owners.values())))

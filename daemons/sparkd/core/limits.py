@@ -7,6 +7,7 @@ limit by the growth of existing records, and a store that is above the limit kee
 from __future__ import annotations
 
 import heapq
+import shlex
 from collections.abc import Iterator
 from dataclasses import replace
 
@@ -15,10 +16,12 @@ from .effects import Write
 from .entities import Application, Driver
 from .history import RECENT_MS as RECENT_MS
 from .state import ClusterState
+from .submitter import user_of_driver
 from .usage import HEADER_BYTES, Category
 from .values import Now
 
 MAX_QUEUED_DRIVERS_KEY = "spark.sparkd.maxQueuedDrivers"
+MAX_QUEUED_PER_USER_KEY = "spark.sparkd.maxQueuedDriversPerUser"
 MAX_STORE_BYTES_KEY = "spark.sparkd.store.maxBytes"
 #: This share of the store is reserved for applications, because a running driver fails if it cannot register its application.
 APPLICATIONS_SHARE = 1 / 8
@@ -34,7 +37,12 @@ RESULT_BYTES = 4 * 1024
 
 def admit_driver(cluster: ClusterState, driver: Driver, now: Now) -> str:
     """Make space for a new driver by evicting completed entries if necessary. Return the reason for rejecting it, or "" if it fits."""
-    policy = cluster.policy
+    policy, user = cluster.policy, user_of_driver(driver.description)
+    if 0 < policy.max_queued_per_user <= (queued := len(cluster.turns.queued.get(user, ()))):
+        return (
+            f"The user {user} has {queued} queued drivers, and {MAX_QUEUED_PER_USER_KEY} is {policy.max_queued_per_user}. Submit again "
+            f"after some have started, or kill them with `sparkd kill --user {shlex.quote(user)} --state SUBMITTED`."
+        )
     if len(cluster.driver_queue) >= policy.max_queued_drivers:
         return (
             f"The queue is full: {len(cluster.driver_queue)} drivers are queued, and {MAX_QUEUED_DRIVERS_KEY} is "

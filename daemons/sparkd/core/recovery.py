@@ -155,6 +155,7 @@ def _drivers(cluster: ClusterState, drivers: list[Driver]) -> None:
             cluster.enqueue(driver)
             continue
         driver.confirmed = driver.runs > 0
+        cluster.turns.started(driver, cluster.ledger.queue_of(driver))
         cluster.drivers_of.setdefault(driver.worker_id, set()).add(driver.id)
         cluster.ledger.sync_driver(driver)
         worker = cluster.workers.get(driver.worker_id)

@@ -29,6 +29,7 @@ class Request(NamedTuple):
     needs: Needs = ()
     queue: str = DEFAULT_QUEUE
     executor: Request | None = None
+    user: str | None = None  # a driver's user, if users take turns
 
     @property
     def size(self) -> Size:

@@ -17,7 +17,7 @@ from .codec import encode
 from .deadlines import Deadlines
 from .effects import Effect, Outcome, Transition, Write
 from .entities import STATE_HISTORY_LENGTH, Application, Counters, Driver, Executor, Forgotten, Worker
-from .history import EvictionOrder
+from .history import EvictionOrder, applications_to_drop
 from .ids import name_slot, plain_name
 from .ownership import scoped
 from .requests import RequestIndex
@@ -29,7 +29,9 @@ from .scheduling.ledger import QueueLedger
 from .scheduling.queues import ZERO, Size, share
 from .scheduling.reservations import FIRST_EXECUTOR_S, GROUP_EXIT_S, Reservation, Reservations, Tier
 from .scheduling.scheduler import NOWHERE, CapacityIndex, Order, Shape, ShapeQueue, limit
+from .scheduling.turns import Turns
 from .states import ApplicationState, WorkerState
+from .submitter import user_of_driver
 from .transitions import APPLICATION, DRIVER, EXECUTOR, WORKER, ApplicationEvent, DriverEvent, ExecutorEvent, Step, WorkerEvent, following
 from .usage import StoreUsage
 from .values import Now, Policy, ProcessRef
@@ -97,6 +99,7 @@ class ClusterState:
         self.usage = StoreUsage()
         self.ledger = QueueLedger(policy.queues)
         self.reservations = Reservations()
+        self.turns = Turns(policy)
         # The state of the review in reserving.py. Its keys are (driver id, None) or (application id, resource profile id).
         self.waiting_since: dict[tuple[str, int | None], float] = {}
         self.reviewed: set[tuple[str, int | None]] = set()
@@ -249,7 +252,7 @@ class ClusterState:
             for order, driver_id in self.driver_queue.entries(request):
                 if (left := left - (not self.reservations.of(driver_id))) < 0:
                     break
-                yield order, (driver_id, None), request
+                yield self.turns.order(order, request), (driver_id, None), request
         waiting = [(order, key, request) for request in self.demands.requests() for order, key in self.demands.entries(request)]
         for key, shape in self._postponed.items():
             application = self.applications[key[0]]
@@ -501,13 +504,15 @@ class ClusterState:
     def requirements(self, driver: Driver) -> Request:
         """Return a queued driver's requirements, with its first executor if deadlock prevention applies to the driver."""
         queue = self.ledger.queue_of(driver)
-        return request_of(driver.needs, queue, executor_of(driver, queue) if self.policy.deadlock_prevention else None)
+        request = request_of(driver.needs, queue, executor_of(driver, queue) if self.policy.deadlock_prevention else None)
+        return request._replace(user=user_of_driver(driver.description)) if self.policy.users_take_turns else request
 
     def enqueue(self, driver: Driver, until_s: float | None = None) -> None:
         """Queue a driver in submission order, so a relaunched driver goes ahead of drivers that were submitted later.
 
         until_s: the earliest time (Now.boot_s) at which the driver may be scheduled.
         """
+        self.turns.add(driver)
         if until_s is None:
             self.driver_queue.add(driver.id, (1, driver.number), self.requirements(driver))
             return
@@ -515,6 +520,11 @@ class ClusterState:
         self.driver_queue.add(driver.id, (1, driver.number), nowhere)
         self.driver_queue.block(nowhere)
         self.deadlines.set(("driver", driver.id, 0), until_s)
+
+    def dequeue(self, driver: Driver) -> None:
+        """Remove a driver from the queue, if it is queued."""
+        self.driver_queue.remove(driver.id)
+        self.turns.discard(driver)
 
     # --- history
 
@@ -551,7 +561,7 @@ class ClusterState:
         """Move a completed driver to the history. Drop its environment, properties and payload, because they may contain secrets."""
         del self.drivers[driver.id]
         self.drivers_by_owner.get(driver.description.owner, {}).pop(driver.id, None)
-        self.driver_queue.remove(driver.id)
+        self.dequeue(driver)
         self.unassign(driver)
         driver.ended_ms = driver.ended_ms or now.wall_ms
         driver.end_order = self.next_end_order()
@@ -627,7 +637,9 @@ class ClusterState:
         application.ended_ms = now.wall_ms
         application.end_order = self.next_end_order()
         application.description = replace(application.description, payload=b"")
-        self.forget_applications(_to_trim(self.completed_applications, self.policy.retained_applications))
+        if (dropped := _to_trim(self.completed_applications, self.policy.retained_applications)) and application.description.owner:
+            dropped = list(islice(applications_to_drop(self.completed_applications.values()), len(dropped)))
+        self.forget_applications(dropped)
         self.completed_applications[application.id] = application
         self.touch("application", application.id)
 

@@ -3,6 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from .values import DriverDescription
 
 #: The subject of tokens that a client signs with the cluster's key. All holders of the key share it, so it identifies no user.
 SHARED_SUBJECT = "sparkd"
@@ -27,6 +31,11 @@ def submitter(authenticated: str, claimed: str, address: str) -> str:
 def user_of(submitted_by: str) -> str:
     """Return the name or address in a result of `submitter`, without the note that it is unverified."""
     return submitted_by.partition(" (unverified, ")[0]
+
+
+def user_of_driver(description: DriverDescription) -> str:
+    """Return the user to whom a driver counts: its owner, or without separate users its submitter."""
+    return description.owner or user_of(description.submitted_by)
 
 
 def _printable(name: str) -> str:

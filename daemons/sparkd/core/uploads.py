@@ -10,6 +10,8 @@ from .values import Upload, WorkerInfo
 
 DIGEST = re.compile(r"[0-9a-f]{64}")
 MAX_UPLOADS = 1000
+RESUBMISSION = "Submitting the project again supplies the files and will run both drivers, so kill the earlier driver first"
+WAITING = f"The driver is waiting for uploaded files that no running master has, and fails after 10 minutes. {RESUBMISSION}"
 
 
 def size_text(size: int) -> str:

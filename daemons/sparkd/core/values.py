@@ -90,6 +90,7 @@ class ProcessReport:
     over_limit: bool | None = None  # True if the process was killed for exceeding its memory limit.
     backoff_s: float | None = None  # Set while a supervised driver waits for its restart.
     evicted: bool | None = None  # True if a drain or the worker's shutdown stopped the driver.
+    awaits_uploads: bool | None = None  # True while the driver cannot start, because no running master has its uploads.
 
 
 def exit_status(code: int | None) -> int | None:
@@ -301,6 +302,8 @@ class Policy:
     memory_limits: bool = False  # give new drivers and executors a memory limit, and schedule on it
     separate_users: bool = False  # admit only workers that run each process as its owner
     max_grace_s: float = 300.0  # the longest grace period that a job may request
+    max_queued_per_user: int = 0  # 0: unlimited
+    users_take_turns: bool = False  # within a queue, start a driver of the user whose last start is the oldest
 
 
 @dataclass(frozen=True, slots=True)

@@ -64,6 +64,7 @@ class Pool:
         """Create an empty pool. Call `adopt` before any other method."""
         self.settings, self.layout, self.journal, self.on_report = settings, layout, journal, on_report
         self.preparer, self._seal = Preparer(settings, layout), seal_of(settings)
+        self.preparer.on_missing_uploads = self._note_missing_uploads
         self.health = HostHealth(settings, layout, runs_java=bool(self.preparer.homes.lines()))
         self.active: dict[ProcessRef, ActiveProcess] = {}
         self.finished: dict[ProcessRef, ProcessReport] = {}  # oldest first
@@ -476,6 +477,13 @@ class Pool:
             ):
                 raise
             return Exit(error=str(error)[:4000], error_code=TRANSIENT, ended_ms=wall_ms())
+        finally:
+            self._note_missing_uploads(process, False)
+
+    def _note_missing_uploads(self, process: ActiveProcess, missing: bool) -> None:
+        if missing != bool(process.report.awaits_uploads):
+            process.report = dataclasses.replace(process.report, awaits_uploads=missing or None, seq=0)
+            self.on_report(process.report)
 
     async def _wait_for_survivors(self, process: ActiveProcess) -> None:
         """Wait until no process of a serial or supervised driver remains, because the next run, attempt or driver starts afterwards."""

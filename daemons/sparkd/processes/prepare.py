@@ -11,7 +11,7 @@ import os
 import pwd
 import shutil
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 from ..config.child_env import for_account, inherited
@@ -49,6 +49,7 @@ class Preparer:
         self._homes = {str(path): os.path.realpath(path) for path in named}  # Maps each configured Spark home to its real path.
         self.web_ui = ""  # The URL of the worker's web UI, which processes use in their log links.
         self.leader: staging.Leader = lambda: None  # Returns the master that provides uploaded files.
+        self.on_missing_uploads: Callable[[ActiveProcess, bool], None] = lambda *_: None
         self.shuffle = ShuffleService(settings.shuffle, layout) if settings.shuffle is not None else None
         self._one_at_a_time = asyncio.Lock()  # Executors of the same application must not create two sets of scratch directories.
         self._closing, self._older_closed = threading.Lock(), False
@@ -122,8 +123,9 @@ class Preparer:
         if process.description is None:
             raise launch.LaunchError("the worker restarted before the process was started, and its launch description was lost")
         description = dataclasses.replace(process.description, memory_mb=process.heap_mb or process.description.memory_mb)
+        on_missing = functools.partial(self.on_missing_uploads, process)
         if description.uploads and process.run_as is None:
-            description = await staging.with_uploads(description, directory, self.settings, self.leader)
+            description = await staging.with_uploads(description, directory, self.settings, self.leader, on_missing)
         place = self._place(self.layout.attempt(process.ref), directory, self.homes.of(description.spark_line))
         command = None
         if description.payload:
@@ -140,7 +142,7 @@ class Preparer:
             return await driver.prepare(request)
         uploads = directory.parent / job_dirs.UPLOADS
         try:
-            await staging.download_all(description, uploads, self.settings, self.leader)
+            await staging.download_all(description, uploads, self.settings, self.leader, on_missing)
             return await driver.prepare_as_owner(request, self._unit(process, {})), directory
         finally:
             await asyncio.to_thread(shutil.rmtree, uploads, ignore_errors=True)

@@ -31,7 +31,7 @@ def make(attempt: Path, settings: WorkerSettings, uid: int | None) -> Path | Non
     remove(attempt, settings.launcher)
     name, disks = PREFIX + secrets.token_hex(4), scratch.roots_of(settings)
     chosen = (settings.tmp_dir, settings.environment.get("TMPDIR", ""))
-    for root in filter(None, (*chosen, *random.sample(disks, len(disks)), SYSTEM)):
+    for root in filter(None, (*chosen, *random.sample(disks, len(disks)), os.environ.get("TMPDIR"), SYSTEM)):
         path = Path(root, name).absolute()
         try:
             if root in disks:

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from ..coordination.files import sync_directory
 from ..core.uploads import size_text
-from ..settings import MasterSettings, UploadSettings
+from ..settings import MasterSettings, RecoverySettings, UploadSettings
 
 #: Seconds for which an unused file is kept for a repeated submission. If space is needed, it is kept only for GRACE_S, which covers the
 #: time between an upload and its submission.
@@ -27,9 +27,9 @@ RETENTION_S, GRACE_S = 24 * 3600.0, 120.0
 FLUSH_BYTES = 8 << 20
 
 
-def directory_of(settings: MasterSettings) -> Path:
+def directory_of(settings: MasterSettings | RecoverySettings) -> Path:
     """Return a master's directory of uploaded files. In mode FILESYSTEM, the masters share it."""
-    recovery = settings.recovery
+    recovery = settings if isinstance(settings, RecoverySettings) else settings.recovery
     return ((recovery.directory if recovery.mode == "FILESYSTEM" else None) or recovery.state_dir) / "uploads"
 
 

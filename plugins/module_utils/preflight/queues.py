@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.queues import validate
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.queues import queue_options, validate
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_dict
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.queues import PREFIX, fractions
 
 
 def check(inventory: Inventory) -> Iterator[Problem]:
@@ -15,9 +16,12 @@ def check(inventory: Inventory) -> Iterator[Problem]:
     variants = [(as_dict(value) or {}, hosts) for value, hosts in inventory.by_value("spark_queues", masters)]
     for queues, hosts in variants:
         shown = show("spark_queues", queues)
-        for path, value, error in validate(queues):
+        for path, value, error in (errors := validate(queues)):
             problem = f"sparkd does not start with this queue: {error}."
             yield Problem(hosts, f"spark_queues, {path}", show(path, value), problem, "correct this entry; see docs/sharing.md.")
+        for key, warning in fractions(options := {} if errors else queue_options(queues)).items():
+            path, (problem, fix) = key.removeprefix(PREFIX), warning.split("; ")
+            yield Problem(hosts, f"spark_queues, {path}", show(path, options[key]), f"This share {problem}.", f"{fix}.", warning=True)
         if queues != variants[0][0]:
             problem = f"The queues differ from those of {variants[0][1][0]}, so a failover would change them."
             yield Problem(hosts, "spark_queues", shown, problem, "set spark_queues once, in group_vars/all.")

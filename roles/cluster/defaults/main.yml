@@ -49,6 +49,8 @@ spark_warehouse_dir: "" # Location of the tables that applications save (spark.s
 spark_history_url: "" # URL of the history server for links in the masters' web UI.
 spark_default_cores: 0 # Core limit of an application that does not set spark.cores.max.
 spark_queues: {} # Queues by name (sparkd only).
+spark_max_queued_drivers_per_user: 0 # Number of queued drivers at which a user's further submissions are rejected.
+spark_users_take_turns: false # Let the users of a queue take turns in starting drivers. Passed to sparkd as spark.sparkd.usersTakeTurns.
 spark_reservation_delay_s: 20 # Seconds for which a request waits before it reserves a worker and may preempt executors there.
 # Longest time in seconds that a job may request between SIGTERM and SIGKILL, with `sparkd submit --grace-period`.
 spark_max_grace_period_s: 300

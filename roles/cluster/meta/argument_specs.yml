@@ -220,6 +220,16 @@ argument_specs:
           guarantee defaults to the rest of the cluster. A change restarts only the masters.
         type: dict
         default: {}
+      spark_max_queued_drivers_per_user:
+        description: >-
+          Number of queued drivers at which a user's further submissions are rejected. 0 means no limit. Passed to sparkd as
+          spark.sparkd.maxQueuedDriversPerUser.
+        type: int
+        default: 0
+      spark_users_take_turns:
+        description: Let the users of a queue take turns in starting drivers. Passed to sparkd as spark.sparkd.usersTakeTurns.
+        type: bool
+        default: false
       spark_reservation_delay_s:
         description: >-
           Seconds for which a request waits before it reserves a worker and may preempt executors there. Passed to sparkd as
@@ -291,8 +301,9 @@ argument_specs:
         default: !unsafe "{{ spark_state_dir }}/local"
       spark_tmp_dir:
         description: >-
-          Temporary directory of applications and daemons. Spark loads its native libraries from there. Empty means /tmp. If /tmp is mounted
-          noexec, set a directory on another file system. It is created on all hosts. Sets java.io.tmpdir.
+          Temporary directory of applications and daemons. Spark loads its native libraries from there. Empty means /tmp, or a scratch disk
+          for the jobs of sparkd workers. If /tmp is mounted noexec, set a directory on another file system. It is created on all hosts.
+          Sets java.io.tmpdir.
         type: str
         default: ""
       spark_recovery_mode:

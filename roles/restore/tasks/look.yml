@@ -58,4 +58,5 @@
 - name: Show the plan
   when: _restore_here
   ansible.builtin.debug:
-    msg: "{{ (_restore_store_report + _restore_worker_report + _restore_secrets_report) | join('\n') | spark_ha.standalone.runnable }}"
+    msg: "{{ (_restore_store_report + _restore_worker_report + _restore_secrets_report + _restore_upload_report)
+      | join('\n') | spark_ha.standalone.runnable }}"

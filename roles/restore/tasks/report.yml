@@ -18,7 +18,8 @@
 - name: Show the report
   when: _restore_here
   ansible.builtin.debug:
-    msg: "{{ (_restore_worker_report + _restore_secrets_report + _restore_driver_report) | join('\n') | spark_ha.standalone.runnable }}"
+    msg: "{{ (_restore_worker_report + _restore_secrets_report + _restore_driver_report + _restore_upload_report)
+      | join('\n') | spark_ha.standalone.runnable }}"
 
 - name: Fail if the cluster is not healthy
   when: _restore_here and cluster_option.status_must_be_healthy

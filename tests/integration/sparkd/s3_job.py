@@ -23,7 +23,7 @@ update.option("fs.s3a.committer.name", "file").parquet("s3a://private/updated")
 def buffered(batches):
     """Pass rows through. When more rows than a pipe holds have gone to the writer, add the buffer files of the open upload."""
     yield from ["x" * 1000] * 20_000
-    yield from map(str, Path(os.environ["SPARK_EXECUTOR_DIRS"]).glob("s3ablock-*"))
+    yield from map(str, Path(os.environ["LOCAL_DIRS"]).glob("s3ablock-*"))
 
 
 spark.sparkContext.parallelize([1], 1).mapPartitions(buffered).saveAsTextFile("s3a://lake/data/buffers")

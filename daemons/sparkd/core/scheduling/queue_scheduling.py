@@ -11,7 +11,7 @@ from itertools import islice
 from typing import Any
 
 from .. import applications, drivers
-from ..entities import Worker
+from ..entities import Driver, Worker
 from ..memory_limits import affordable_cores
 from ..resources import Request, counted, covers
 from ..state import ClusterState
@@ -47,21 +47,21 @@ def schedule(cluster: ClusterState, now: Now, allowance: float) -> float:
     for waiting in (cluster.driver_queue, cluster.demands) if cluster.driver_slots > 0 else (cluster.demands,):
         for order, request in waiting.heads():
             if isinstance(request, Request):
-                heapq.heappush(heaps[request.queue], (order, request, waiting))
+                heapq.heappush(heaps[request.queue], (cluster.turns.order(order, request), request, waiting))
     while heaps and allowance > 0 and not cluster.capacity.exhausted:
         name = min(heaps, key=lambda one: cluster.ledger.usage(one).rank) if len(heaps) > 1 else next(iter(heaps))
-        _, request, waiting = heapq.heappop(heaps[name])
+        order, request, waiting = heapq.heappop(heaps[name])
         if (head := waiting.ready_head(request)) is not None and (waiting is cluster.demands or cluster.driver_slots > 0):
             if cluster.capacity.first(request) < 0:
                 waiting.block(request)
             elif admission.exceeded_limit(cluster, request, driver=waiting is cluster.driver_queue):
                 waiting.defer(request)
-            elif waiting is cluster.driver_queue:
-                allowance -= serve_driver(cluster, head[1], request, now)
-            else:
+            elif waiting is cluster.demands:
                 allowance -= _serve_application(cluster, head[1], request, heaps, now)
+            elif order == cluster.turns.order(head[0], request):  # Otherwise a driver of another size has used the user's turn.
+                allowance -= serve_driver(cluster, head[1], request, now)
             if (head := waiting.ready_head(request)) is not None:
-                heapq.heappush(heaps[name], (head[0], request, waiting))
+                heapq.heappush(heaps[name], (cluster.turns.order(head[0], request), request, waiting))
         allowance -= REJECTION_COST
         if not heaps[name]:
             del heaps[name]
@@ -94,7 +94,9 @@ def _start_reserved(cluster: ClusterState, reservation: Reservation, worker: Wor
     cluster.release(reservation)
     if profile_id is None:
         if cluster.driver_slots > 0 and not admission.exceeded_limit(cluster, request, driver=True):
-            return drivers.launch(cluster, cluster.drivers[owner], worker, now)
+            return _serve_earlier_turn(cluster, cluster.drivers[owner], request, now) or drivers.launch(
+                cluster, cluster.drivers[owner], worker, now
+            )
         cluster.release(*cluster.reservations.of(owner))
         return 1
     application, usage = cluster.applications[owner], cluster.ledger.usage(request.queue)
@@ -108,6 +110,26 @@ def _start_reserved(cluster: ClusterState, reservation: Reservation, worker: Wor
     growth = min(cluster.capacity.free(worker.id)[0], affordable_cores(application.profiles[profile_id], *allowed))
     cores = wanted.cores_per_executor or min(wanted.cores_left, max(request.cores, growth))
     return applications.launch(cluster, application, profile_id, [(worker, cores)], now)
+
+
+def _serve_earlier_turn(cluster: ClusterState, driver: Driver, request: Request, now: Now) -> int:
+    """Give a driver's reserved capacity to a user whose turn comes first. Return the cost, or 0 if no such user can use the capacity.
+
+    A user with a backlog always has drivers that have waited long enough for a reservation, and would otherwise get all capacity.
+    """
+    if request.user is None or driver.attempt > 1 or driver.claim:
+        return 0
+    turns, held = cluster.turns, list(cluster.reservations.of(driver.id))
+    earlier = [one for one in cluster.driver_queue.requests() if one.queue == request.queue and turns.rank(one) < turns.rank(request)]
+    cluster.release(*held)
+    for _, driver_id, one in sorted(
+        (turns.order(head[0], one), head[1], one) for one in earlier if (head := cluster.driver_queue.head(one))
+    ):
+        if not admission.exceeded_limit(cluster, one, driver=True) and (cost := serve_driver(cluster, driver_id, one, now)):
+            return cost
+    for reservation in held:
+        cluster.reserve(reservation)
+    return 0
 
 
 def serve_driver(cluster: ClusterState, driver_id: str, request: Request, now: Now) -> int:

@@ -49,6 +49,8 @@ UNPACKED_LIMIT = 16 << 30
 MISSING_S = 600.0
 
 Leader = Callable[[], MasterAddress | None]
+#: Called with True while the masters lack an upload, and with False when the download ends.
+OnMissing = Callable[[bool], object]
 
 
 def working_directory(description: DriverDescription | None, directory: Path) -> Path:
@@ -56,20 +58,26 @@ def working_directory(description: DriverDescription | None, directory: Path) ->
     return directory / JOB if description is not None and description.uploads else directory
 
 
-async def with_uploads(description: DriverDescription, directory: Path, settings: WorkerSettings, leader: Leader) -> DriverDescription:
+async def with_uploads(
+    description: DriverDescription, directory: Path, settings: WorkerSettings, leader: Leader, on_missing: OnMissing = lambda _: None
+) -> DriverDescription:
     """Download and unpack a driver's uploads, and return the description with their paths. Raises FetchError, OSError.
 
     The function can be repeated after a worker restart, and then keeps the files that exist.
     """
-    return await place_uploads(description, directory, lambda upload, path: _download(upload, path, settings, leader), settings.environment)
+    return await place_uploads(
+        description, directory, lambda upload, path: _download(upload, path, settings, leader, on_missing), settings.environment
+    )
 
 
-async def download_all(description: DriverDescription, directory: Path, settings: WorkerSettings, leader: Leader) -> None:
+async def download_all(
+    description: DriverDescription, directory: Path, settings: WorkerSettings, leader: Leader, on_missing: OnMissing = lambda _: None
+) -> None:
     """Download a driver's uploads into `directory`, named by their hashes. Raises FetchError, OSError."""
     if why := problem(description.uploads):
         raise FetchError(why)
     for upload in description.uploads:
-        await _download(upload, directory / upload.sha256, settings, leader)
+        await _download(upload, directory / upload.sha256, settings, leader, on_missing)
 
 
 async def place_uploads(
@@ -175,7 +183,7 @@ async def _unpack(archive: Path, target: Path, name: str) -> None:
         raise FetchError(f"cannot unpack {name}: {error}") from error
 
 
-async def _download(upload: Upload, target: Path, settings: WorkerSettings, leader: Leader) -> None:
+async def _download(upload: Upload, target: Path, settings: WorkerSettings, leader: Leader, on_missing: OnMissing) -> None:
     """Download a file from the leader, which fetches it from another master if necessary. Retries through failovers."""
 
     def download(stop: threading.Event) -> None:
@@ -190,8 +198,12 @@ async def _download(upload: Upload, target: Path, settings: WorkerSettings, lead
         master, began_s = leader(), time.monotonic()
         try:
             if master is not None and master.rest:
-                return await _stoppable(download)
+                await _stoppable(download)
+                on_missing(False)
+                return
         except TransferError as error:
+            if isinstance(error, transfer.NotFound):
+                on_missing(True)
             if not failed_s:
                 log.warning("event=upload_not_downloaded file=%s why=%s", target, json.dumps(str(error)))
             failed_s += time.monotonic() - began_s + 1

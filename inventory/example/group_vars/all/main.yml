@@ -33,6 +33,8 @@ cluster_secure: true
 #   ada: {password: "{{ vault_ada_password }}", role: operator}
 # Give each of these users a secret and an account of their own, and limit the memory of jobs. See docs/users.md.
 # spark_separate_users: true
+# spark_max_queued_drivers_per_user: 1000
+# spark_users_take_turns: true
 # spark_job_limits: true
 
 # --- Recovery from a master failure ---

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import json
 import os
 import re
 import signal
@@ -343,3 +344,25 @@ def test_a_submission_that_may_be_stored_is_not_cancelled(harness: Harness, monk
         {"kind": "command", "argv": ["true"]}, "id", cancelled=lambda: bool(responses)
     )
     assert list(harness.masters[0].core.drivers) == [driver_id]
+
+
+@pytest.mark.parametrize(
+    ("filters", "expected"),
+    [("--user ada", [1, 3, 0]), ("--user ada --state submitted", [1]), ("--queue etl", [1, 2]), ("--user ad", [])],
+)
+def test_list_and_kill_select_by_user_state_and_queue(harness: Harness, capsys: Captured, monkeypatch, filters: str, expected) -> None:
+    master, listing = harness.masters[0], rest.Client._listing
+    monkeypatch.setattr(rest.Client, "_listing", lambda self, name, _: listing(self, name, ""))  # An older master ignores the state.
+    jobs = [{"submitted_by": submitter("", "ada", "host")}, {"owner": "ada", "queue": "etl"}, {"owner": "bob", "queue": "etl"}]
+    ids = [master.handle(SubmitDriver(0, replace(COMMAND, cores=WORKER.cores, **job))).id for job in jobs]
+    master.handle(RegisterApplication(0, ApplicationDescription("app", user="ada", address="127.0.0.1:2")))
+    selected = [[*ids, *master.core.applications][index] for index in expected]
+    assert cli.run(["list", "--json", *filters.split()]) == 0
+    assert {row["id"] for rows in json.loads(capsys.readouterr().out).values() for row in rows} == set(selected)
+    assert cli.run(["kill", "--json", *filters.split()]) == 0
+    assert list(json.loads(capsys.readouterr().out)) == selected
+
+
+@pytest.mark.parametrize("words", [[], ["--user", "", "--state", "RUNNING"], ["driver-1", "--user", "ada"], ["--state", "typo"]])
+def test_kill_rejects_an_unclear_selection(harness: Harness, words: list[str]) -> None:
+    assert cli.run(["kill", *words]) == 2

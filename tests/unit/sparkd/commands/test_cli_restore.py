@@ -190,3 +190,15 @@ def test_a_drained_worker_stays_drained_after_a_reset(tmp_path: Path) -> None:
     assert cli.run(["reset-worker", "--work-dir", str(layout.root)]) == 0
     assert files.load_state(where(layout.root)) is None
     assert maintenance.read_mode(where(layout.root)) == "out"
+
+
+@pytest.mark.parametrize("options", [["--check"], ["--untouched"]])
+def test_unfinished_drivers_with_missing_uploads_are_reported(tmp_path: Path, capsys: Captured, options: list[str]) -> None:
+    states = {"lost": "SUBMITTED", "stored": "SUBMITTED", "done": "FINISHED"}
+    drivers = [Write("driver", name, {"state": state, "description": {"uploads": [{"sha256": name}]}}) for name, state in states.items()]
+    file, rebuilt = Store(tmp_path / "old", QUEUED_DRIVER, *drivers).export(), Store(tmp_path / "rebuilt")
+    (rebuilt.directory / "uploads").mkdir()
+    (rebuilt.directory / "uploads/stored").touch()
+    assert rebuilt.restore(file, "--json", *options) == 0
+    first, *_, advice = json.loads(capsys.readouterr().out)["missing_uploads"]
+    assert first.endswith(": 1 (lost).") and "will run both drivers" in advice

@@ -20,6 +20,7 @@ from sparkd.commands import daemons
 from sparkd.worker import daemon
 
 async def run_worker(settings):
+    print(oct(settings.umask), *(soft for soft, _ in settings.ulimits.values()), flush=True)
     code = "import os; from sparkd.processes import shim; "
     code += "shim.run_specification = lambda _: os.system('umask; ulimit -n') and ''; shim.main()"
     subprocess.run([sys.executable, "-c", code, "spec"], check=True)
@@ -32,8 +33,8 @@ daemons.worker(sys.argv[1:])
 def test_children_of_the_worker_get_the_umask_and_limits(tmp_path: Path) -> None:
     (tmp_path / "spark-env.sh").write_text("ulimit -n 300\numask 002\n")
     environ = {"PATH": os.environ["PATH"], "SPARK_CONF_DIR": str(tmp_path), "PYTHONPATH": str(Path(sparkd.__file__).parents[1])}
-    done = subprocess.run([sys.executable, "-c", WORKER, URL], env=environ, capture_output=True, text=True, check=True)
-    assert done.stdout.split() == ["0002", "300"], done.stderr
+    done = subprocess.run([sys.executable, "-c", WORKER, URL], env=environ, capture_output=True, text=True, check=True, umask=0o022)
+    assert done.stdout.split() == ["0o2", "300", "0002", "300"], done.stderr
 
 
 def test_sighup_cannot_be_the_decommission_signal() -> None:

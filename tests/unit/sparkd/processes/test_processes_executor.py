@@ -64,6 +64,7 @@ def test_executor_command_matches_spark(place: LaunchContext) -> None:
     assert plan.worker_url and plan.files == {"java.options": '"-Dlog=/tmp/app-1-3.log"\n"-Dspark.ssl.keyPassword=a b"\n'}
     url = "http://w1:8081/logPage/?appId=app-1&executorId=3&logType="
     assert plan.environment == {
+        "LOCAL_DIRS": "/d1,/d2",
         "PATH": "/bin",
         "HADOOP_CONF_DIR": "/hc",
         "SPARK_HOME": home,

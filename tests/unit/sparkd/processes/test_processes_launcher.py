@@ -299,3 +299,11 @@ async def test_the_paths_of_a_request_are_opened_without_privileges(launcher, ot
     for files, directory in (({"../outside": ""}, "/"), ({}, closed)):
         with pytest.raises(shim.LauncherError, match="Permission denied"):
             await launcher_client.run(Unit(launcher.socket, "61001", files=files), ["true"], PATH, directory)
+
+
+async def test_a_job_continues_if_systemd_withdraws_the_controllers(tmp_path):
+    with serving(2) as launcher:
+        script = f"cd {launcher.cgroup('unit')} && sleep 0.2 && rm cpu.weight job/memory.* && sleep 1.2; exit 3"
+        exit_ = await ended(await started(tmp_path, Unit(launcher.socket, memory_mb=64), script))
+        assert not launcher.cgroup("unit").joinpath("job/memory.events").exists()
+    assert (exit_.code, exit_.lost, exit_.message) == (3, "", "")

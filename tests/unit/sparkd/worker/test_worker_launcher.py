@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import resource
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -92,3 +93,26 @@ def test_an_oom_kill_names_its_cause(kind, oom, text):
     process = dataclasses.replace(process, description=DriverDescription("python")) if kind == "driver" else process
     final = restart_policy.after(process, restart_policy.explained(process, Exit(0, oom=oom, peak_mb=899)), "")
     assert final.message.startswith("exit code 137") and text in final.message and ("raise" in final.message) == (oom == "limit")
+
+
+async def test_umask_and_ulimit_reach_a_job_up_to_the_hard_limit(launcher, tmp_path):
+    master, ulimits = await Master().start(), {str(resource.RLIMIT_NOFILE): (300, resource.RLIM_INFINITY)}
+    async with working(settings(tmp_path, master.port, launcher=launcher.socket, umask=0o027, ulimits=ulimits)):
+        await master.registered()
+        master.launch(shell("umask; ulimit -n; ulimit -Hn"))
+        await master.report("FINISHED")
+    assert (tmp_path / "driver-1/1/stdout").read_text().split() == ["0027", "300", str(resource.getrlimit(resource.RLIMIT_NOFILE)[1])]
+    await master.stop()
+
+
+async def test_a_job_survives_a_worker_restart_that_turns_limits_off(launcher, tmp_path):
+    master = await Master().start()
+    async with working(settings(tmp_path, master.port, launcher=launcher.socket), "leave"):
+        await master.registered()
+        master.launch(command("sh", "-c", "touch gate; while [ -e gate ]; do sleep 0.02; done", heap_mb=64))
+        await until((gate := tmp_path / "driver-1/1/gate").exists)
+    async with working(settings(tmp_path, master.port)):
+        await master.registered(2)
+        gate.unlink()
+        await master.report("FINISHED")
+    await master.stop()
