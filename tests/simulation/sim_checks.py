@@ -238,7 +238,7 @@ class Checks:
             runtime.fail(f"the submission changed: {old} -> {new}")
 
     def _order(self, before: dict[str, dict[str, Any]], changed: Sequence[tuple[dict[str, Any] | None, dict[str, Any]]]) -> None:
-        """Check FIFO order among submissions of the same shape."""
+        """Check FIFO order among submissions of the same shape and user."""
         for old, new in changed:
             if new["state"] != "RUNNING" or (old is not None and old["state"] not in QUEUED) or keeps_capacity(new):
                 continue
@@ -251,6 +251,7 @@ class Checks:
                     and not keeps_capacity(other)
                     and other["number"] < new["number"]
                     and shape(other) == shape(new)
+                    and other["description"].get("submitted_by") == new["description"].get("submitted_by")
                 ):
                     self.sim.runtime.fail(f"{new['id']} was scheduled before {other_id}")
 

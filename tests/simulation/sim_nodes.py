@@ -21,7 +21,7 @@ from sim_runtime import End, Process, Runtime, connection
 from sparkd.coordination import epoch as marks
 from sparkd.coordination.api import MasterAddress
 from sparkd.core.states import MasterStatus
-from sparkd.core.values import Now, Policy, ProcessRef
+from sparkd.core.values import Now, Policy, ProcessRef, Queue
 from sparkd.master import daemon as master_module
 from sparkd.master import pipeline, term
 from sparkd.master.daemon import Master
@@ -58,7 +58,8 @@ class Sim:
         self.lossy = lossy
         self.stops_while_speaking = 0.015  # probability that a leader is paused while it sends a command
         self.ensemble = Ensemble(session_s=4.0, clock=lambda: self.runtime.time, mark=marks.ClusterIdRecord("simulated"))
-        self.policy = Policy(worker_timeout_s=WORKER_TIMEOUT_S, silence_timeout_s=3.0, retained_drivers=1000)
+        turns = {"users_take_turns": True, "max_queued_per_user": 500, "queues": (Queue("default", 100),)} if seed % 5 == 4 else {}
+        self.policy = Policy(worker_timeout_s=WORKER_TIMEOUT_S, silence_timeout_s=3.0, retained_drivers=1000, **turns)
         self.masters = [MasterNode(self, f"m{number}") for number in range(masters)]
         self.hosts = [Host(self, f"w{number}") for number in range(workers)]
         self.apps: list[App] = []

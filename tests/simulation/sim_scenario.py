@@ -250,6 +250,8 @@ class Scenario:
             argv = ("job", "12", *argv[2:])
         if chance.random() < 0.2:
             options["timeout_s"] = 0.5 + 8 * chance.random()
+        if self.sim.policy.users_take_turns:
+            options["submitted_by"] = "aab"[len(self.checks.requests) % 3]
         self._ask(request, DriverDescription("command", name, argv, cores=chance.choice((1, 1, 2)), memory_mb=128, **options))
 
     def _ask(self, request: Request, description: DriverDescription) -> None:
