@@ -14,7 +14,7 @@ WITH = {**LAB, "spark_history": ["spark82"]}
 
 @pytest.mark.parametrize("place", ["/mnt/shared/history", "file:///mnt/shared", "hdfs://n:8020/history", "s3a://bucket/history"])
 def test_a_shared_directory_is_accepted(place: str) -> None:
-    assert not preflight_rules.check(inventory(WITH, {"spark_history_dir": place}))
+    assert not preflight_rules.check(inventory(WITH, {"spark_history_dir": place, "spark_connectors": ["s3"]}))
 
 
 def test_a_single_host_needs_no_shared_directory() -> None:

@@ -27,7 +27,12 @@ def test_preflight_warns_if_a_connect_server_has_executors_on_other_hosts() -> N
 
 @pytest.mark.parametrize(
     "given",
-    [{"spark_warehouse_dir": "/mnt/t"}, {"spark_warehouse_dir": "s3a://b/t"}, {"spark_defaults": OWN}, {"spark_connect_properties": OWN}],
+    [
+        {"spark_warehouse_dir": "/mnt/t"},
+        {"spark_warehouse_dir": "s3a://b/t", "spark_connectors": ["s3"]},
+        {"spark_defaults": OWN},
+        {"spark_connect_properties": OWN},
+    ],
 )
 def test_preflight_accepts_a_configured_warehouse(given: dict[str, Any]) -> None:
     assert not rules.check(inventory(WITH, given))

@@ -31,7 +31,7 @@
 
     - name: Read connectors.lock
       when: cluster_option.spark_connectors | length > 0
-      ansible.builtin.slurp:
+      untrusted_file:
         src: "{{ spark_conf_dir }}/connectors.lock"
       register: __client_connectors
       failed_when: false

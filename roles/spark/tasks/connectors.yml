@@ -2,7 +2,7 @@
 # With run_once, an unreachable master would abort the play despite ignore_unreachable.
 - name: Read connectors.lock from the masters
   become: true
-  ansible.builtin.slurp:
+  untrusted_file:
     src: "{{ spark_conf_dir }}/connectors.lock"
   delegate_to: "{{ item }}"
   loop: "{{ groups['spark_masters'] if inventory_hostname == ansible_play_hosts[0] else [] }}"
