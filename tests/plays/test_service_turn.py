@@ -115,6 +115,13 @@ def test_a_unit_of_other_software_is_not_stopped(host: Host) -> None:
     assert host.turn(state="stopped")["action"] == "stop"
 
 
+def test_a_crash_looping_unit_gets_a_new_start(host: Host) -> None:
+    host.unit("activating")
+    state = host.directory / "unit"
+    state.write_text(state.read_text().replace("NRestarts=0", "NRestarts=15"))
+    assert (host.turn()["action"], host.calls) == ("start", ["restart x.service"])
+
+
 def test_changed_settings_restart_once(host: Host) -> None:
     (host.directory / "settings").write_text("b\n")
     assert host.turn(check=True)["action"] == "restart"

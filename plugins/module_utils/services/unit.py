@@ -420,7 +420,8 @@ class Service:
         if plan.enable is not None:
             self.systemctl("enable" if plan.enable else "disable", self.unit)
         if plan.action != "none":
-            self.systemctl(plan.action, self.unit)
+            # A start would join systemd's current attempt, which may have the old configuration.
+            self.systemctl("restart" if plan.action == "start" and plan.retrying else plan.action, self.unit)
 
     def remove(self, paths: Sequence[Path]) -> None:
         """Delete the files of a stopped unit, and unload the unit."""

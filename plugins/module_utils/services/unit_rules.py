@@ -78,6 +78,7 @@ class Plan:
     enable: bool | None
     action: Action
     reason: str
+    retrying: bool = False  # systemd is restarting the unit after a failure.
 
     @property
     def changes(self) -> bool:
@@ -204,7 +205,9 @@ def decide(unit: Unit, stale: str, wish: Wish) -> Plan:
     reload = unit.need_reload
 
     def plan(action: Action, reason: str) -> Plan:
-        return Plan(reload=reload, enable=enable, action=action, reason=reason)
+        return Plan(
+            reload=reload, enable=enable, action=action, reason=reason, retrying=unit.active_state == "activating" and unit.restarts > 0
+        )
 
     if wish.state == "stopped":
         if unit.stopped:
