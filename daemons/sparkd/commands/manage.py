@@ -17,8 +17,14 @@ def _first(row: Mapping[str, Any], *names: str) -> object:
     return next((row[name] for name in names if row.get(name) not in (None, "")), "")
 
 
+def _user(row: Mapping[str, Any]) -> str:
+    from ..core.submitter import user_of
+
+    return user_of(str(_first(row, "owner", "submitted_by", "user")))
+
+
 def _drivers(rows: Sequence[Mapping[str, Any]]) -> str:
-    head = ("DRIVER", "NAME", "STATE", "WORKER", "CORES", "MIB", "SUBMITTED")
+    head = ("DRIVER", "NAME", "STATE", "WORKER", "CORES", "MIB", "SUBMITTED", "USER")
     cells = [
         (
             row.get("id"),
@@ -28,6 +34,7 @@ def _drivers(rows: Sequence[Mapping[str, Any]]) -> str:
             row.get("cores", 0),
             row.get("memory", 0),
             local_time(_first(row, "submitted_ms", "submitted", "starttime")) or _first(row, "submitdate"),
+            _user(row),
         )
         for row in rows
     ]
@@ -201,14 +208,12 @@ def _state(args: argparse.Namespace) -> str:
 
 def _matching(rows: Sequence[Mapping[str, Any]], args: argparse.Namespace) -> list[Mapping[str, Any]]:
     """Return the rows that match all filters. The client must filter, because an older master would ignore a filter."""
-    from ..core.submitter import user_of
-
     return [
         row
         for row in rows
         if (not args.state or row.get("state") == args.state.upper())
         and (not args.queue or (row.get("queue") or "default") == args.queue)
-        and (not args.user or user_of(str(_first(row, "owner", "submitted_by", "user"))) == args.user)
+        and (not args.user or _user(row) == args.user)
     ]
 
 
@@ -222,7 +227,7 @@ def _selected_ids(client: Client, args: argparse.Namespace) -> list[str]:
 
 def kill(argv: list[str]) -> int:
     """Kill drivers and applications."""
-    options = parser("kill", "Kill drivers or applications. Run `sparkd list` to confirm that they have terminated.")
+    options = parser("kill", "Kill drivers or applications. `sparkd list` takes the same filters, and shows when they have terminated.")
     options.add_argument("ids", nargs="*", metavar="ID", help="driver or application id")
     _add_filters(options)
     options.add_argument(

@@ -76,7 +76,9 @@ def executor(
         (*(placeholders.get(text, text) for text in command.arguments), *more),
         class_path_entries=command.class_path_entries,
         java_opts=tuple(
-            option for option in with_tmp_dir((*defaults, *options), place) if not option.startswith("-Dspark.authenticate.secret")
+            option
+            for option in with_tmp_dir((*defaults, *options), place, command.environment)
+            if not option.startswith("-Dspark.authenticate.secret")
         ),
     )
     try:

@@ -133,7 +133,7 @@ def driver(
         place = dataclasses.replace(place, local_dirs="")
     environment = base_environment(place, given if command is None else _of_this_host(given))
     environment |= {"SPARK_DRIVER_ID": ref.owner, "SPARKD_ATTEMPT": str(ref.number)}
-    if place.tmp_dir:  # PySpark, and a command's own spark-submit, start their JVM with these options.
+    if with_tmp_dir((), place, given):  # PySpark, and a command's own spark-submit, start their JVM with these options.
         environment["SPARK_SUBMIT_OPTS"] = f"{environment.get('SPARK_SUBMIT_OPTS', '')} {shlex.quote(TMP_OPTION + place.tmp_dir)}".lstrip()
     if place.web_ui:  # The driver's web UI links to these log URLs (org.apache.spark.deploy.worker.DriverRunner).
         url = f"{place.web_ui}/logPage/?driverId={ref.owner}&attempt={ref.number}&logType="
@@ -226,8 +226,10 @@ def base_environment(place: LaunchContext, own: Mapping[str, str]) -> dict[str, 
     return environment
 
 
-def with_tmp_dir(options: Sequence[str], place: LaunchContext) -> list[str]:
-    """Return JVM options that select the process's temporary directory, unless the job has chosen another directory."""
+def with_tmp_dir(options: Sequence[str], place: LaunchContext, own: Mapping[str, str]) -> list[str]:
+    """Return JVM options that select the process's temporary directory, unless the job's options or `own` variables select another."""
+    if any(TMP_OPTION in value for value in own.values()):
+        return list(options)
     return [TMP_OPTION + place.tmp_dir, *_without_shared_tmp_dir(options, place)] if place.tmp_dir else list(options)
 
 
@@ -290,7 +292,10 @@ def _jvm(
     arguments = tuple(jar if text == "{{USER_JAR}}" else text for text in command.arguments)
     # Spark 3.5 needs MODULE_OPTIONS to start on Java 17. Add them, because the driver command that spark-submit sends omits them
     # (org.apache.spark.deploy.ClientEndpoint).
-    options = (*(option for option in MODULE_OPTIONS if option not in command.java_opts), *with_tmp_dir(command.java_opts, place))
+    options = (
+        *(option for option in MODULE_OPTIONS if option not in command.java_opts),
+        *with_tmp_dir(command.java_opts, place, command.environment),
+    )
     try:
         if place.spark_home:
             filled = dataclasses.replace(command, arguments=arguments, java_opts=options)

@@ -79,4 +79,5 @@ def test_the_first_usable_disk_is_chosen_and_swept(tmp_path, disk, monkeypatch, 
 @pytest.mark.parametrize(("given", "last"), [("/shared", "/shared/job-1"), ("/own", "/own")])
 def test_only_the_jobs_own_java_option_takes_precedence(given, last):
     place = launch.LaunchContext("host", tmp_dir="/shared/job-1", shared_tmp_dir="/shared")
-    assert launch.with_tmp_dir([launch.TMP_OPTION + given], place)[-1] == launch.TMP_OPTION + last
+    assert launch.with_tmp_dir([launch.TMP_OPTION + given], place, {})[-1] == launch.TMP_OPTION + last
+    assert launch.with_tmp_dir([], place, {"JAVA_TOOL_OPTIONS": launch.TMP_OPTION + given}) == []
