@@ -32,7 +32,7 @@ class ActionModule(HostAction):
             except AnsibleConnectionFailure as error:  # This is the first task of destroy.yml that needs every host.
                 remedy = (
                     "Nothing was removed. Repair the host, or remove the cluster from the other hosts with "
-                    f"--limit '!{self.task_vars['inventory_hostname']}'. Separate several hosts with a colon."
+                    f"--limit '!{self.task_vars['inventory_hostname']}'. For several hosts, write '!a:!b'."
                 )
                 self.result.update(unreachable=True, msg=f"{str(error).strip()}\n{remedy}")
             return

@@ -445,6 +445,8 @@ class Client:
                 advice += f". If no master should be at {_listed(unproven)}, correct --masters"
         failed = [master for master in self.routes if master in self._unreachable]
         route = "".join(f". SPARKD_CONNECT_TO maps {_listed([master])} to {_listed([self.routes[master]])}" for master in failed)
+        if failed and not self._reached:
+            advice = "Open the tunnel or the port of each master"
         for standby, leader in list(self._named.items()):
             if leader and leader != standby and leader in self._unreachable:
                 advice = (

@@ -42,6 +42,8 @@ def _inventory_name(host: str, addresses: set[str]) -> str:
 
 def is_copy(before: Origin, now: Origin, same_port: bool) -> bool:
     """Return whether the state that was stored at `before` belongs to another worker."""
+    if before.inventory_name and now.inventory_name and before.inventory_name != now.inventory_name:
+        return True  # A cloud may derive the host name from the address, so a clone can first differ when it is deployed.
     if (before.boot_id, before.inode) == (now.boot_id, now.inode):
         return False
     if before.host == now.host and set(before.addresses) & set(now.addresses):
@@ -56,7 +58,7 @@ def own_state(layout: Layout, settings: WorkerSettings, now: Origin) -> State | 
         return stored
     # Without a configured port, a copy on the same machine finds the stored port in use by the original.
     rebooted = stored.origin.boot_id != now.boot_id
-    same_port = settings.port == stored.port if settings.port else rebooted or _can_listen(now, stored.port)
+    same_port = rebooted or (settings.port == stored.port if settings.port else _can_listen(now, stored.port))
     if not is_copy(stored.origin, now, same_port) or restore_live_shims(layout):
         return stored
     if not _can_listen(now, 0):  # The state must survive a DNS outage, and the time until site.yml corrects the address.

@@ -68,8 +68,7 @@ def prepare(entries: Collection[Mapping[str, Any]], missing: Mapping[str, str]) 
         try:
             if point := missing.get(entry["path"]):
                 warnings.append(f"{entry['path']} is not available, because {point} is not mounted. Mount it, and restart the service.")
-                if entry["scratch"]:
-                    protect(Path(entry["path"]), Path(point))
+                protect(Path(entry["path"]), Path(point))
             else:
                 restore(entry)
         except (OSError, KeyError) as error:

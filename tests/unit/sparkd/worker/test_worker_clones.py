@@ -45,6 +45,7 @@ async def test_no_driver_runs_twice_if_a_worker_restarts_beside_its_clone(tmp_pa
         ("address hostname", True),
         ("boot address", False),
         ("boot hostname", False),
+        ("inventory", False),
         ("boot address hostname deployed", True),
         ("boot address deployed inventory", False),
         ("boot address upgrade", True),
