@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import re
 import shlex
 import stat
 import time
@@ -25,6 +24,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
     python_lock,
     python_packages,
     user_registry,
+    web_logins,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import Target
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
@@ -60,8 +60,8 @@ class ActionModule(HostAction):
         """Compute the files, and write those that differ."""
         self.mark_encrypted("client_spark_defaults")
         name = str(self.variables["client_name"])
-        if not re.fullmatch(r"\w[\w.@+-]*", name):
-            raise ValueError(f"client_name is '{name}'. Use only letters, digits and the characters _.@+-")
+        if not web_logins.NAME.fullmatch(name):
+            raise ValueError(f"client_name is '{name}'. Use only letters, digits and the characters _.@+-'|#")
         directory = Path(self.variables["client_dir"]).expanduser().resolve()
         try:
             if directory.exists() and not (directory / MARKER).exists() and any(directory.iterdir()):
@@ -137,6 +137,7 @@ class ActionModule(HostAction):
         users = next((found["users"] for found in self._registered("secrets", "secrets").values() if found.get("users")), "")
         if secure and user_registry.is_separate(users):
             return access.of_user(name, role, users)
+        access.listed_user(name, users if secure else "")
         secret = self._deployed("secrets", "secrets", "spark") if secure and role == "operator" else ""
         return access.Access(role, secret, secret)
 

@@ -65,7 +65,8 @@ def _listed_user(name: str) -> User | None:
         return None
     if not os.access(path := _configured(USERS_FILE), os.R_OK):
         raise UsageError(f"cannot read {path}; run this command as root on a master")
-    return UsersFile(Path(path)).current().users.get(name)
+    listed = UsersFile(Path(path)).current()
+    return listed.users.get(listed.stored_name(name))
 
 
 def _configured(key: str) -> str:

@@ -29,11 +29,16 @@ SINGLE_SIGN_ON = (
     Key(AUDIENCE, f"client id that a token's claim `aud` must contain; required by {ISSUER}", Field(OidcSettings, "audience"), roles=M),
     Key(
         "spark.sparkd.oidc.nameClaim",
-        "claim with the user's name, which users must not be able to choose. `email` counts only if `email_verified` is true",
+        "claim with the user's name, which users must not be able to choose. `email` counts only if `email_verified` or `xms_edov` is true",
         Field(OidcSettings, "name_claim"),
         roles=M,
     ),
-    Key("spark.sparkd.oidc.groupsClaim", "claim with the user's groups", Field(OidcSettings, "groups_claim"), roles=M),
+    Key(
+        "spark.sparkd.oidc.groupsClaim",
+        "claim with the user's groups; dots select a nested claim",
+        Field(OidcSettings, "groups_claim"),
+        roles=M,
+    ),
     *(
         Key(
             f"spark.sparkd.oidc.{role}Groups",

@@ -16,9 +16,10 @@ import logging
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
 
-from ..core.ownership import Role, User
+from ..core.ownership import Role, User, folded
 from .files import FILE_LIMIT, FileProblem, private
 
 log = logging.getLogger(__name__)
@@ -28,13 +29,33 @@ _HASH = r"\$2[aby]\$(?:0[4-9]|[12][0-9]|3[01])\$[./A-Za-z0-9]{53}"
 _LINE = re.compile(rf"([^:]+):({_HASH}|):({'|'.join(Role)})(?::([^:]+):([^:]*):([^:]*):(.+)|:([0-9a-f]+))?")
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class UserList:
     """The contents of a users file. `invalid` has the numbers of the lines that were skipped."""
 
     users: Mapping[str, User] = field(default_factory=dict)
     removed: frozenset[str] = frozenset()
     invalid: tuple[int, ...] = ()
+
+    @cached_property
+    def _by_folded(self) -> dict[str, list[str]]:
+        index: dict[str, list[str]] = {}
+        for name in (*self.users, *sorted(self.removed)):
+            index.setdefault(folded(name), []).append(name)
+        return index
+
+    def spellings(self, name: str) -> list[str]:
+        """Return the listed and removed names that equal `name` if the case of an address is ignored."""
+        return self._by_folded.get(folded(name), [])
+
+    def is_ambiguous(self, name: str) -> bool:
+        """Return whether several listed users have this address, so that only an exact match counts."""
+        return sum(one in self.users for one in self.spellings(name)) > 1
+
+    def stored_name(self, name: str) -> str:
+        """Return the file's spelling of a name, or else `name`. An exact match comes first, then a removed user, then a sole listed one."""
+        found = self.spellings(name)
+        return found[-1] if found and name not in found and (len(found) == 1 or found[-1] in self.removed) else name
 
 
 def parse(text: str) -> UserList:

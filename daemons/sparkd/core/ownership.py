@@ -135,3 +135,11 @@ def scoped(owner: str, key: str) -> str:
     Clients choose these keys, but cannot use the separator in them.
     """
     return key if not key or runs_as(owner) == SHARED_USER else f"{owner}{SCOPE}{key}"
+
+
+def folded(name: str) -> str:
+    """Return the form in which names are compared: an e-mail address in ASCII lower case, and any other name unchanged.
+
+    Unicode's rules would equate different addresses, because they turn the Kelvin sign into k.
+    """
+    return name.encode(errors="surrogatepass").lower().decode(errors="surrogatepass") if "@" in name else name

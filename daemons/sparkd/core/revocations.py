@@ -6,6 +6,8 @@ import hashlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
+from .ownership import folded
+
 #: The prefix of a revocation's record id. The record kind is "meta".
 PREFIX = "revoked-"
 
@@ -41,6 +43,7 @@ class Credential:
     subject: str
     issued_ms: float | None
     key_id: str
+    exact: bool = False  # The subject keeps its case, even if it is an address.
 
 
 def record_id(kind: str, name: str) -> str:
@@ -53,12 +56,21 @@ def fingerprint(value: bytes) -> str:
     return hashlib.sha256(value).hexdigest()[:24]
 
 
+def of_subject(known: Mapping[str, Revocation], subject: str, exact: bool = False) -> list[Revocation]:
+    """Return the revocations of a subject. An address needs a search, because a record id depends on the spelling that was revoked."""
+    if exact or "@" not in subject:
+        return list(filter(None, [known.get(record_id("subject", subject))]))
+    address = folded(subject)
+    return [one for one in known.values() if one.kind == "subject" and folded(one.name) == address]
+
+
 def is_revoked(known: Mapping[str, Revocation], credential: Credential) -> bool:
     """Return whether one of the `known` revocations covers a credential."""
     if not known:
         return False
-    kinds = ("subject", "user") if credential.kind == "session" else ("subject",)
-    by_name = filter(None, (known.get(record_id(kind, credential.subject)) for kind in kinds))
+    by_name = of_subject(known, credential.subject, credential.exact)
+    if credential.kind == "session" and (logout := known.get(record_id("user", credential.subject))):
+        by_name.append(logout)
     return record_id(credential.kind, credential.id) in known or any(
         credential.key_id in one.keys if credential.issued_ms is None else credential.issued_ms <= one.at_ms for one in by_name
     )

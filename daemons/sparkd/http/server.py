@@ -9,7 +9,7 @@ import logging
 import ssl
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from aiohttp import web
@@ -53,6 +53,8 @@ LINGER_S = 1.0
 #: Maximum bytes in the request line and in each header field, enough for a bearer token. spark.ui.requestHeaderSize raises the limit
 #: for a web UI.
 LINE_LIMIT = 8190
+#: The lowest limit on both ports of a master with single sign-on. A token of Entra ID with 200 groups has about 12 KiB.
+SIGN_ON_LINE_LIMIT = 32 * 1024
 BUSY = b"Too many connections.\n"
 
 
@@ -292,8 +294,9 @@ async def start_master(daemon: MasterInterface) -> RunningServers:
     metrics.add_metrics(app, metrics.MasterCollector(daemon, requests, gate), sinks.paths("prometheus"))
     sinks.add_json(app)
     ui.add_master_routes(app, daemon, sessions)
+    header_bytes = max(settings.web.max_header_bytes, SIGN_ON_LINE_LIMIT if settings.oidc else 0)
     try:
-        running.web_port = await _add_web(running, app, settings.web, "master")
+        running.web_port = await _add_web(running, app, replace(settings.web, max_header_bytes=header_bytes), "master")
         sinks.start(running.tasks)
         if settings.rest.enabled:
             submissions = web.Application(middlewares=[_outermost("rest", requests), access.audited("rest", access.REST_HEALTH)])
@@ -315,6 +318,7 @@ async def start_master(daemon: MasterInterface) -> RunningServers:
                 settings.rest.max_connections,
                 "REST",
                 "spark.master.rest.port",
+                header_bytes if settings.oidc else LINE_LIMIT,
                 tls=_tls_context(settings.rest.tls),
             )
     except BaseException:

@@ -38,6 +38,5 @@ def issued_token(
         if claims.items() <= auth.unverified_claims(current).items() and not revocations.is_revoked(known, credential):
             return current
     # The new token must be newer than a revocation of its subject, even if this machine's clock is behind the master's.
-    revoked = known.get(revocations.record_id("subject", claims["sub"]))
-    issued_s = max(round(now_s, 3), revoked.at_ms // 1000 + 1 if revoked else 0)
+    issued_s = max([round(now_s, 3), *(one.at_ms // 1000 + 1 for one in revocations.of_subject(known, claims["sub"]))])
     return str(auth.sign({**claims, "jti": secrets.token_hex(12), "iat": issued_s}, own_key, kid))

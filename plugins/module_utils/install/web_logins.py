@@ -39,7 +39,7 @@ TOKEN_SUBJECTS = ("sparkd", "submitters", "spark-ha-probes", "prometheus", "dril
 GRANTS = (ownership.HISTORY, ownership.CONNECT)
 #: bcrypt uses only this many bytes of a password.
 MAX_PASSWORD_BYTES = 72
-_NAME = re.compile(r"\w[\w.@+-]*")
+NAME = re.compile(r"[\w-][\w.@+'|#-]*")
 _ACCOUNT = re.compile(r"\w[\w.@-]*", re.ASCII)
 _QUEUE = re.compile(r"[^\s:,]+")
 _HASH = re.compile(r"\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}")
@@ -93,8 +93,8 @@ def with_built_in(listed: Sequence[Login], shared: bool, connect: bool) -> list[
 
 def _login(name: str, entry: Any, separate: bool) -> Login:
     where = f"spark_web_users, {name}"
-    if not _NAME.fullmatch(name):
-        raise ValueError(f"{where} is not a valid name. Use letters, digits and the characters _.@+-")
+    if not NAME.fullmatch(name):
+        raise ValueError(f"{where} is not a valid name. Use letters, digits and the characters _.@+-'|#")
     if not isinstance(entry, Mapping) or set(entry) - set(FIELDS):
         raise ValueError(f"{where} must be a mapping with some of the keys {', '.join(FIELDS)}. Example: {{password: ..., role: viewer}}")
     if separate and set(entry) - set(allowed := BUILT_IN.get(name, FIELDS)):

@@ -10,7 +10,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.lines import VERSION
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, name_list, show
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import ANY_QUEUE
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import ANY_QUEUE, folded
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.values import DEFAULT_QUEUE
 
 #: The first release of each minor version whose AES-GCM works (SPARK-56227). Later minor versions have the repair from the start.
@@ -124,7 +124,11 @@ def _logins(inventory: Inventory) -> Iterator[Problem]:
     for variable in ("spark_web_users", "spark_admin_password"):
         for value, hosts in inventory.by_value(variable, inventory.members("spark_masters")):
             users = {"admin": {"password": value}} if value and variable == "spark_admin_password" else value
+            first: dict[str, str] = {}
             for name, login in users.items() if isinstance(users, Mapping) else ():
+                if (other := first.setdefault(folded(str(name)), name)) != name:
+                    problem = f"{other} and {name} differ only in case. They are two users, and a login must match one of them exactly."
+                    yield Problem(hosts, variable, NOT_SHOWN, problem, "keep only the spelling that the user logs in with.", warning=True)
                 if message := _login_error(str(name), login, separate):
                     problem, _, fix = message.removeprefix("spark_web_users, ").partition(". ")
                     yield Problem(hosts, variable, NOT_SHOWN, f"{problem.rstrip('.')}.", fix or "correct this login.")

@@ -81,10 +81,10 @@ argument_specs:
       spark_oidc_name_claim:
         description: >-
           Claim that selects an entry of spark_web_users. Users must not be able to choose its value. The claim email counts only if
-          email_verified is true. Passed to sparkd as spark.sparkd.oidc.nameClaim.
+          email_verified or xms_edov is true. Passed to sparkd as spark.sparkd.oidc.nameClaim.
         default: email
       spark_oidc_groups_claim:
-        description: Claim with the user's groups. Passed to sparkd as spark.sparkd.oidc.groupsClaim.
+        description: Claim with the user's groups. Dots select a nested claim. Passed to sparkd as spark.sparkd.oidc.groupsClaim.
         default: groups
       spark_oidc_viewer_groups:
         description: >-

@@ -164,11 +164,11 @@ def read_listed(token: str, key: bytes, listed: UserList) -> SignedToken:
         found = read_token(token, key)
         if unverified_claims(token).get("role") == Role.SUBMITTER:
             raise BadToken("only the token of a listed user can have the role submitter")
-        if (name := found.identity.name) in listed.removed:
+        if (name := listed.stored_name(found.identity.name)) in listed.removed:
             raise BadToken("its user was removed")
         if (user := listed.users.get(name)) and (user.secret or user.salt):  # No change of the user would affect this token.
             raise BadToken(f"it was not issued for the listed user {name}; get a new client bundle, or run `sparkd token` on a master")
-        return found
+        return replace(found, credential=replace(found.credential, exact=listed.is_ambiguous(name)))
     user = listed.users.get(kid.removeprefix(KID_PREFIX))
     if user is None or not key:
         raise WrongSignature(_NOT_SIGNED)  # The response must not reveal which users exist.
@@ -178,7 +178,8 @@ def read_listed(token: str, key: bytes, listed: UserList) -> SignedToken:
         if user.role is Role.SUBMITTER:  # A viewer reads the work of all users.
             raise BadToken("it is a viewer's token, and its user is a submitter")
         identity = replace(identity, role=Role.VIEWER, metrics_only=found.identity.metrics_only)
-    return SignedToken(found.validity, identity, replace(found.credential, subject=user.name, key_id=fingerprint(key)))
+    credential = replace(found.credential, subject=user.name, key_id=fingerprint(key), exact=listed.is_ambiguous(user.name))
+    return SignedToken(found.validity, identity, credential)
 
 
 def _identity(claims: Mapping[str, Json], token_id: str) -> Identity:

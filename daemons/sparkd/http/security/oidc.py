@@ -20,27 +20,39 @@ from ...core.revocations import Credential, Revocation, fingerprint, is_revoked
 from ...core.submitter import HOSTS_SUBJECT, SHARED_SUBJECT
 from ...settings import OidcSettings
 from .access import Authenticate
-from .auth import NAME_LIMIT, TOKEN_LIMIT, BadToken, Identity, Rejection, Role, WrongSignature
+from .auth import NAME_LIMIT, BadToken, Identity, Rejection, Role, WrongSignature
 from .oidc_keys import ALGORITHMS, ProviderKeys
 
 #: The prefix of an unlisted user's name. No listed user can have such a name, because a colon separates the fields of the users file.
 UNLISTED = "oidc:"
 #: The names that the cluster defines itself. `admin` is the login of a cluster without spark_web_users.
 RESERVED = frozenset((SHARED_USER, PLAYBOOK_USER, CONNECT_USER, SHARED_SUBJECT, HOSTS_SUBJECT, "admin"))
+#: The claim whose case is significant, even if its value looks like an address.
+OPAQUE_CLAIM = "sub"
 #: Seconds by which the provider's clock may differ from the master's.
 LEEWAY_S = 30
 _CHECKS: Any = {"require": ["iss", "aud", "exp", "iat"], "enforce_minimum_key_length": True}
+#: Google documents both forms of its claim `iss`.
+_ISSUERS = {"https://accounts.google.com": ["https://accounts.google.com", "accounts.google.com"]}
+_CLAIM_ERRORS: Mapping[type, str] = {
+    jwt.InvalidIssuerError: "its claim iss is {iss!r}; check spark.sparkd.oidc.issuer",
+    jwt.InvalidAudienceError: "its claim aud is {aud!r}; check spark.sparkd.oidc.audience",
+    jwt.ExpiredSignatureError: "its claim exp is {exp!r}, so it has expired",
+}
 
 
 def verified_claims(token: str, keys: Sequence[jwt.PyJWK], settings: OidcSettings) -> dict[str, Any]:
     """Return the claims of a valid token. Raises WrongSignature if none of the keys has signed it, and otherwise BadToken."""
+    issuer = _ISSUERS.get(settings.issuer, [settings.issuer])
     try:
         key_id = jwt.get_unverified_header(token).get("kid")
         for key in (key for key in keys if key_id in (None, key.key_id)):
             with contextlib.suppress(jwt.InvalidSignatureError, jwt.InvalidAlgorithmError):
-                return jwt.decode(token, key, ALGORITHMS, _CHECKS, audience=settings.audience, issuer=settings.issuer, leeway=LEEWAY_S)
+                return jwt.decode(token, key, ALGORITHMS, _CHECKS, audience=settings.audience, issuer=issuer, leeway=LEEWAY_S)
     except (jwt.PyJWTError, ValueError, TypeError, OverflowError) as error:
-        raise BadToken(str(error)[:200]) from None
+        # PyJWT validates the claims after the signature, so these values come from the provider.
+        why = _CLAIM_ERRORS.get(type(error))
+        raise BadToken((why.format_map(jwt.decode(token, options={"verify_signature": False})) if why else str(error))[:200]) from None
     raise WrongSignature("no known key of the provider has signed it" if keys else "the provider's keys could not be downloaded")
 
 
@@ -49,29 +61,46 @@ def name_in(claims: Mapping[str, Any], claim: str) -> str:
     name = claims.get(claim)
     if not isinstance(name, str) or not 0 < len(name) <= NAME_LIMIT - len(UNLISTED) or not name.isprintable():
         raise BadToken(f"its claim {claim} is missing or is not a name; check spark.sparkd.oidc.nameClaim")
-    # Many providers let a user enter any address. Some send the flag as a string.
-    if claim == "email" and claims.get("email_verified") not in (True, "true"):
-        raise BadToken("its claim email_verified is not true; verify the address, or change spark.sparkd.oidc.nameClaim")
+    # Many providers let a user enter any address. Some send the flag as a string, and Entra ID calls it xms_edov.
+    if claim == "email" and not any(claims.get(flag) in (True, "true", "True", "1") for flag in ("email_verified", "xms_edov")):
+        raise BadToken(
+            f"its claim email is {name}, but neither email_verified nor xms_edov is true; "
+            "make the provider send one of them, or change spark.sparkd.oidc.nameClaim"
+        )
     return name
+
+
+def groups_in(claims: Mapping[str, Any], claim: str) -> object:
+    """Return the claim with this name, or else the nested claim at this path, such as realm_access.roles, or else None."""
+    found: object = claims
+    for key in [claim] if claim in claims else claim.split("."):
+        found = found.get(key) if isinstance(found, Mapping) else None
+    return found
 
 
 def select_user(name: str, groups: object, users: UserList, settings: OidcSettings) -> Identity:
     """Return the identity in the cluster of one of the provider's users. Raises BadToken."""
+    cause = f"its claim {settings.name_claim} is {name}"
+    if settings.name_claim != OPAQUE_CLAIM:
+        name = users.stored_name(name)
+        if users.is_ambiguous(name) and name not in users.spellings(name):
+            raise BadToken(f"{cause}, which matches several users except for its case; list the address only once")
     if name in RESERVED or name in users.removed:
-        raise BadToken(f"{name} is a built-in or removed user")
+        raise BadToken(f"{cause}, which is a built-in or removed user")
     if user := users.users.get(name):
         return Identity.of(user, "")
     own = groups if isinstance(groups, list) else [groups]
     for role, allowed in ((Role.OPERATOR, settings.operator_groups), (Role.VIEWER, settings.viewer_groups)):
         if any(group in allowed for group in own):
             return Identity(UNLISTED + name, role)
-    raise BadToken(f"{name} is neither a listed user nor a member of a group that has a role")
+    lack = "is missing" if groups is None else f"has no group with a role: {str(groups)[:200]}"
+    raise BadToken(f"{cause}, which is not a listed user, and its claim {settings.groups_claim} {lack}")
 
 
 def _provider_token(authorization: str) -> str | None:
     """Return the bearer token in an Authorization header if its algorithm is asymmetric. The cluster's own tokens use HS256."""
     scheme, _, token = authorization.partition(" ")
-    if scheme.lower() == "bearer" and len(token) <= TOKEN_LIMIT:
+    if scheme.lower() == "bearer":  # The server limits the size of a header.
         with contextlib.suppress(jwt.PyJWTError, ValueError, RecursionError):
             return token if jwt.get_unverified_header(token).get("alg") in ALGORITHMS else None
     return None
@@ -93,6 +122,7 @@ class SingleSignOn:
             try:
                 return await (local(request) if token is None else self._identify(token))
             except BadToken as error:
+                audit.record("login", audit.current().user, "rejected", str(error))
                 return Rejection(403, f"The single sign-on token was rejected: {error}.")
 
         return authenticate
@@ -107,8 +137,10 @@ class SingleSignOn:
         token_id = f"oidc-{fingerprint(token.rpartition('.')[0].encode())}"
         name, actor = name_in(claims, self._settings.name_claim), audit.current()
         actor.user, actor.credential = UNLISTED + name, f"token:{token_id}"  # The audit log then also names a user who is denied.
+        users, claim = self._users(), self._settings.name_claim
+        exact = claim == OPAQUE_CLAIM or users.is_ambiguous(name)
         for subject in (name, UNLISTED + name):
-            if is_revoked(self._revoked(), Credential("token", token_id, subject, float(claims["iat"]) * 1000, "")):
-                raise BadToken("it was revoked")
-        identity = select_user(name, claims.get(self._settings.groups_claim), self._users(), self._settings)
+            if is_revoked(self._revoked(), Credential("token", token_id, subject, float(claims["iat"]) * 1000, "", exact)):
+                raise BadToken(f"it was revoked, by its id or by its claim {claim} ({name})")
+        identity = select_user(name, groups_in(claims, self._settings.groups_claim), users, self._settings)
         return replace(identity, credential=actor.credential, single_sign_on=True)

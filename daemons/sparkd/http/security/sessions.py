@@ -51,7 +51,8 @@ class Sessions:
                 check_time(token.validity, time.time())
             except BadToken:
                 continue
-            if not is_revoked(self._revoked(), replace(token.credential, kind="session")):
+            exact = self.users.file.current().is_ambiguous(user.name)
+            if not is_revoked(self._revoked(), replace(token.credential, kind="session", exact=exact)):
                 return Identity.of(user, f"session:{token.credential.id}")
         return None
 

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from ...config.users import UsersFile, parse
 from ...core.ownership import User as User
+from ...core.ownership import folded
 from .auth import Identity
 
 #: Maximum number of password checks that are running or queued, in total and for one client address.
@@ -89,7 +90,8 @@ class Users:
 
     def get(self, name: str) -> User | None:
         """Return a user's current entry, or None if the user has no password."""
-        user = self.file.current().users.get(name)
+        listed = self.file.current()
+        user = listed.users.get(listed.stored_name(name))
         return user if user is not None and user.password_hash else None
 
     def has_logged_in(self, name: str, address: str) -> bool:
@@ -99,13 +101,13 @@ class Users:
     async def login(self, name: str, password: bytes, address: str) -> Identity | None:
         """Return the user's identity, or None if the name or the password is wrong. Raises TooManyLogins."""
         user = self.get(name)
-        if (checked := user or self._decoy(name)) is None:
+        if (checked := user or self._decoy(folded(name))) is None:
             return None
         digest = hmac.digest(self._digest_key, name.encode() + b":" + password, "sha256")
         key = (digest, checked)
         # An address from which the user has logged in has its own count, so that guesses from elsewhere do not lock the user out.
         cached = self._verified.get((user, address)) if user else None
-        counted = hash(name), address if cached else ""
+        counted = hash(folded(name)), address if cached else ""
         if (wait_s := self._guesses.wait_s(counted)) > 0:
             raise TooManyLogins(math.ceil(wait_s))
         if user is not None and cached == digest:
