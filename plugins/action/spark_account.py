@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import host_state, secure_accounts, spark_security, web_logins
@@ -42,7 +44,7 @@ class ActionModule(HostAction):
             web_logins.logins(users, spark_security.has_separate_users(variables))
 
     def _ensure_secure_accounts(self) -> None:
-        """Create the masters' user and the submit group, and add the group's members."""
+        """Create the masters' user and the submit group, and update the group's members."""
         variables = self.variables
         wanted = secure_accounts.Accounts(
             submit_group=str(variables["spark_submit_group"]),
@@ -51,7 +53,8 @@ class ActionModule(HostAction):
             master=str(variables["spark_master_user"]) if variables["cluster_is_master"] else "",
             master_id=variables["spark_master_uid"],
         )
-        steps = secure_accounts.steps(self.query(secure_accounts.query(wanted))[1], wanted)
+        _, output = self.query(secure_accounts.query(wanted))
+        steps = secure_accounts.steps(output, wanted)
         if steps.master_group:
             self.module("ansible.builtin.group", {"name": wanted.master, "gid": wanted.master_id, "system": True})
         if steps.master_user:
@@ -60,11 +63,24 @@ class ActionModule(HostAction):
             self.module("ansible.builtin.user", {**identity, **attributes, "system": True, "create_home": False})
         if steps.submit_group:
             self.module("ansible.builtin.group", {"name": wanted.submit_group, "system": True})
-        for name in steps.members:
-            self.result["changed"] = True
-            if not self._task.check_mode:
-                self.module("ansible.builtin.command", {"argv": ["gpasswd", "--add", name, wanted.submit_group]})
+        unlisted = secure_accounts.unlisted(output, wanted, str(variables["spark_master_user"]))
+        # In this order, an interrupted run leaves no member out of the record.
+        self._change_members("--delete", unlisted.deleted, wanted.submit_group)
+        if unlisted.record is not None:
+            self.put_files([{"path": secure_accounts.RECORD, "content": unlisted.record}])
+        self._change_members("--add", steps.members, wanted.submit_group)
+        if unlisted.other:
+            Display().warning(
+                f"spark_submit_users does not list these members of {wanted.submit_group}: {', '.join(unlisted.other)}. "
+                f"List them, or remove their access on the hosts with: gpasswd --delete USER {wanted.submit_group}"
+            )
         for name in steps.unknown:
             Display().warning(
                 f"spark_submit_users: {name} has no account on some hosts, and joins {wanted.submit_group} only on the others."
             )
+
+    def _change_members(self, option: str, names: Sequence[str], group: str) -> None:
+        for name in names:
+            self.result["changed"] = True
+            if not self._task.check_mode:
+                self.module("ansible.builtin.command", {"argv": ["gpasswd", option, name, group]})

@@ -9,7 +9,7 @@ import secrets
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import user_registry, web_logins
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import revoked_access, user_registry, web_logins
 
 #: Each secret is 32 random bytes in unpadded Base64URL, which Spark's JWSFilter accepts as a key and which needs no quoting.
 NAMES = ("cluster", "rest", "zookeeper")
@@ -49,17 +49,18 @@ def sparkd_rest_keys(known: Sequence[Mapping[str, str]], key: str, now_s: float,
 def sparkd_secret_set(
     known: Sequence[Mapping[str, str]], given: Mapping[str, str], rotate: Sequence[str], now_s: float, overlap_s: float
 ) -> dict[str, Any]:
-    """Return the secrets, the content of rest.keys (`rest_keys`) and whether the ZooKeeper secret changes (`zookeeper_changed`)."""
+    """Return the secrets, the texts of rest.keys (`rest_keys`) and rest.revoked (`revoked`), and `zookeeper_changed`."""
     chosen = sparkd_secrets(known, given, rotate)
     previous = next((host["zookeeper"] for host in known if host.get("zookeeper")), chosen["zookeeper"])
     keys = sparkd_rest_keys(known, chosen["rest"], now_s, overlap_s)
-    return {**chosen, "rest_keys": keys, "zookeeper_changed": previous != chosen["zookeeper"]}
+    revoked = revoked_access.merged(*(source.get("revoked", "") for source in (given, *known)))
+    return {**chosen, "rest_keys": keys, "revoked": revoked, "zookeeper_changed": previous != chosen["zookeeper"]}
 
 
 def sparkd_secret_files(
     chosen: Mapping[str, Any], state_dir: str, directory: str, user: str, group: str, is_master: bool, is_worker: bool
 ) -> list[dict[str, str]]:
-    """Return a host's entries for the host_files module: two directories, rest.keys, and then the secrets."""
+    """Return a host's entries for the host_files module: two directories, rest.revoked, rest.keys, and then the secrets."""
 
     def file(name: str, content: str, needed: bool) -> dict[str, str]:
         wanted = {"secret_content": content, "group": group, "mode": "0640"} if needed else {"state": "absent"}
@@ -68,6 +69,7 @@ def sparkd_secret_files(
     return [
         {"path": state_dir, "state": "directory", "owner": user, "group": group, "mode": "0755"},
         {"path": directory, "state": "directory", "group": group, "mode": "0750"},
+        file("rest.revoked", chosen.get("revoked", ""), is_master and bool(chosen.get("revoked"))),
         file("rest.keys", chosen["rest_keys"], is_master),
         file("cluster.secret", f"{chosen['cluster']}\n", is_master or is_worker),
         file("zookeeper.secret", f"{chosen['zookeeper']}\n", is_master),
@@ -106,17 +108,22 @@ def sparkd_secure_set(
         "spark": spark,
         "admin": admin,
         "registry": registry.text() if registry else "",
-        "operator_token": web_logins.token(chosen["rest"], "submitters", "operator"),
-        "viewer_token": web_logins.token(chosen["rest"], "spark-ha-probes", "viewer"),
+        "revocations": revoked_access.merged(chosen.get("revoked", ""), *(host.get("revocations", "") for host in known)),
     }
-    if not built_in:
-        return result | {"users": web_logins.users_file(logins, existing("users"))}
-    everyone = web_logins.with_built_in(logins, **built_in)
-    return result | dict(user_registry.separated(result, known, everyone, "spark" in rotate, given))
+    if built_in:
+        result |= user_registry.separated(result, known, web_logins.with_built_in(logins, **built_in), "spark" in rotate, given)
+    else:
+        result["users"] = web_logins.users_file(logins, existing("users"))
+    revoked = revoked_access.parse(result["revocations"])
+    return result | {
+        "users": web_logins.with_removed(result["users"], {*revoked_access.login_names(known), *given.get("logins", "").split()}),
+        "operator_token": web_logins.token(result["rest"], "submitters", "operator", revoked),
+        "viewer_token": web_logins.token(result["rest"], "spark-ha-probes", "viewer", revoked),
+    }
 
 
 def sparkd_secure_files(chosen: Mapping[str, Any], host: Mapping[str, Any]) -> list[dict[str, str]]:
-    """Return the entries of a host in a secure cluster. On a master, the list starts with two directories and rest.keys."""
+    """Return the entries of a host in a secure cluster. On a master, the list starts with two directories, rest.revoked and rest.keys."""
     shared, private, access = host["secrets_dir"], host["master_dir"], posixpath.dirname(host["viewer_token_file"])
 
     def file(path: str, content: str, group: str = "") -> dict[str, str]:
@@ -126,6 +133,7 @@ def sparkd_secure_files(chosen: Mapping[str, Any], host: Mapping[str, Any]) -> l
 
     master_files = [
         {"path": private, "state": "directory", "group": host["master_group"], "mode": "0750"},
+        file(f"{private}/rest.revoked", chosen.get("revoked", ""), host["master_group"]),
         file(f"{private}/rest.keys", chosen["rest_keys"], host["master_group"]),
         file(f"{private}/rest.key", chosen["rest"], host["master_group"]),
         file(f"{private}/zookeeper.secret", chosen["zookeeper"], host["master_group"]),
@@ -150,7 +158,7 @@ def sparkd_secure_files(chosen: Mapping[str, Any], host: Mapping[str, Any]) -> l
         *(file(f"{shared}/{name}.secret", chosen[name] if host["is_worker"] else "", host["group"]) for name in ("cluster", "spark")),
         # A drain runs as spark_user, which cannot read operator.token on a cluster with separate users.
         file(f"{shared}/viewer.token", chosen["viewer_token"] if host["is_worker"] and chosen.get("daemons") else "", host["group"]),
-        *(file(f"{shared}/{name}", "") for name in ("rest.key", "rest.keys", "zookeeper.secret", "place.secret")),
+        *(file(f"{shared}/{name}", "") for name in ("rest.key", "rest.keys", "rest.revoked", "zookeeper.secret", "place.secret")),
         {"path": posixpath.dirname(access), "state": "directory"},
         {"path": access, "state": "directory", "mode": "0700"},
         file(host["viewer_token_file"], chosen["viewer_token"]),

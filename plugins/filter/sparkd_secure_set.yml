@@ -17,7 +17,7 @@ DOCUMENTATION:
       type: list
       required: true
     given:
-      description: The secrets C(spark), C(admin), C(cluster) and C(registry), if the inventory sets them, and C(first_uid).
+      description: The secrets that the inventory sets, C(first_uid), and a backup's login names (C(logins)).
       type: dict
       required: true
     rotate:

@@ -5,11 +5,12 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import UntrustedError, is_trusted, open_file
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import UntrustedError, is_trusted, open_file, read_bytes
 
 DOCUMENTATION = r"""
 module: sparkd_secrets
@@ -32,6 +33,9 @@ options:
     description: The secrets to read from I(directory). The default is all secrets.
     type: list
     elements: str
+  revocations:
+    description: A master's file of revocations, which is returned as C(revocations) with the secrets of I(preferred).
+    type: path
   skip_untrusted:
     description: List the paths that root does not own in C(untrusted), instead of failing.
     type: bool
@@ -67,6 +71,7 @@ FILES = {
     "cluster": "cluster.secret",
     "rest": "rest.key",
     "rest_keys": "rest.keys",
+    "revoked": "rest.revoked",
     "zookeeper": "zookeeper.secret",
     "spark": "spark.secret",
     "admin": "admin.password",
@@ -75,6 +80,7 @@ FILES = {
 }
 #: The maximum length of a secret and of the users file, in bytes.
 LIMIT, USERS_LIMIT = 4096, 1 << 20
+LIMITS = {"users": USERS_LIMIT, "registry": USERS_LIMIT, "revoked": 64 << 20}
 #: The files that may contain characters outside ASCII.
 UNICODE = ("spark", "admin", "users")
 #: The secrets that site.yml never writes below a directory of spark_user.
@@ -94,6 +100,7 @@ def main() -> None:
             "directory": {"type": "path", "required": True},
             "preferred": {"type": "path"},
             "names": {"type": "list", "elements": "str"},
+            "revocations": {"type": "path"},
             "skip_untrusted": {"type": "bool", "default": False},
         },
         supports_check_mode=True,
@@ -107,9 +114,7 @@ def main() -> None:
     for name in names:
         path = directory / FILES[name]
         try:
-            value = (
-                read(path, USERS_LIMIT if name in ("users", "registry") else LIMIT).decode("utf-8" if name in UNICODE else "ascii").strip()
-            )
+            value = read(path, LIMITS.get(name, LIMIT)).decode("utf-8" if name in UNICODE else "ascii").strip()
         except FileNotFoundError:
             continue
         except UntrustedError as error:
@@ -123,6 +128,9 @@ def main() -> None:
             module.fail_json(msg=f"{path} cannot be read as a secret: {error}; delete the file to generate a new secret")
         if value:
             found[name] = value
+    if preferred and module.params["revocations"]:
+        with suppress(OSError):  # A master has no such file until the first revocation.
+            found["revocations"] = read_bytes(Path(module.params["revocations"]), LIMITS["revoked"]).decode("ascii", "replace")
     module.exit_json(changed=False, secrets=found, preferred=preferred, untrusted=sorted(untrusted))
 
 

@@ -19,7 +19,12 @@ BUNDLE_NOTE = (
     "An operator's client bundle also holds Spark's shared secret, which lets spark-submit run jobs without a token. That secret stays "
     "valid until you rotate it: ansible-playbook site.yml -e sparkd_rotate=spark"
 )
-HOSTS_NOTE = "This is the token of the cluster's own hosts. To give them a new one, run: ansible-playbook site.yml -e sparkd_rotate=rest"
+USER_NOTE = (
+    "The client bundle of a submitter or an operator also holds that user's Spark secret, which lets spark-submit run jobs without a "
+    "token. If the bundle is lost, raise the user's `generation` and change the password in spark_web_users. A new generation ends the "
+    "user's running work. To apply it, or only to replace a revoked token on the hosts, run: ansible-playbook site.yml"
+)
+HOSTS_NOTE = "This is the token of the cluster's own hosts. To give them a new one, run: ansible-playbook site.yml"
 TOKEN_FILE_LIMIT = 16 * 1024
 
 
@@ -54,7 +59,7 @@ def run(argv: list[str]) -> int:
         if result["subject"] == HOSTS_SUBJECT:
             print(HOSTS_NOTE)
         if result["role"] != "viewer":
-            print(BUNDLE_NOTE)
+            print(USER_NOTE if result.get("separate_users") or result["role"] == "submitter" else BUNDLE_NOTE)
     return 0
 
 

@@ -8,7 +8,7 @@ GET drivers and GET applications accept ?limit=N&after=CURSOR&state=STATE (pagin
 GET logs/<id>?stream=stdout&offset=N&length=N, with attempt=N for a driver or executor=N for an application (log_relay.py).
 A long poll adds &wait=SECONDS&state=STATE&stdout=SIZE&stderr=SIZE.
 Errors are {"error": message, ...}. A submission gets 429 when the queue or the store is at its limit.
-POST revocations {"token"} or {"id"} or {"subject"} -> {"message", "subject", "role"}; GET revocations.
+POST revocations {"token"} or {"id"} or {"subject"} -> {"message", "subject", "role", "separate_users"}; GET revocations.
 uploads.py describes the routes below uploads, and submissions with files. file_relay.py describes GET drivers/<id>/files.
 A master that is not the leader responds with 503, its `status` and the `leader` address (or null). A failed write gets 503 with `retry`.
 After either 503, a client can safely repeat a submission that has a request_id. A submission without a request_id is safe to repeat only
@@ -348,7 +348,7 @@ class _Api:
             result = "accepted"
         finally:
             audit.record("revoke", f"{revocation.kind}:{revocation.name}", result)
-        return json_response(response)
+        return json_response(response | {"separate_users": self.daemon.settings.separate_users})
 
     def revocations(self, _: web.Request) -> web.Response:
         listed = sorted((one for one in self.cluster().revocations.values() if one.kind in ("token", "subject")), key=lambda one: one.at_ms)

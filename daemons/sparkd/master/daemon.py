@@ -116,7 +116,7 @@ class Master:
         self._leader: MasterAddress | None = None
         self._term: LeaderTerm | None = None
         self._last_term: LeaderTerm | None = None
-        self._revocations = KnownRevocations(settings.recovery.state_dir)
+        self._revocations = KnownRevocations(settings.recovery.state_dir, settings.rest.token_keys_file)
         self._standby = Standby(engine, self._revocations.add_stored)
         self._elections = 0
         self._figures, self._times = MasterCounters(), RecoveryTimes()
@@ -275,7 +275,7 @@ class Master:
                 self._times = term.times
             stored = term.pipeline.cluster.revocations
             self._revocations.add(stored.values())
-            if missing := tuple(one for one in self._revocations.known.values() if stored.get(one.id) != one):
+            if missing := tuple(one for one in self._revocations.current().values() if stored.get(one.id) != one):
                 term.pipeline.post(ev.Revoke(missing))
             if not term.suspended:
                 self._sessions.broadcast(self._leading(term))
@@ -628,7 +628,7 @@ class Master:
 
     def revocations(self) -> Mapping[str, Revocation]:
         """Return the revocations that this master enforces."""
-        return self._revocations.known
+        return self._revocations.current()
 
     async def revoke(self, revocation: Revocation) -> None:
         """Enforce a revocation on this master, and store it for the other masters. Raises NotAlive, NotDurable if it is not stored."""

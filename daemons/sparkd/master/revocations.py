@@ -2,6 +2,8 @@
 
 The state store carries revocations to the other masters and into backups. Each master also keeps them in a file, and a new leader writes
 those that the store lacks. A revocation therefore outlives the recovery mode NONE, a move of the store, and the restore of an older backup.
+
+When site.yml installs a backup's signing key, it first writes that backup's revocations next to the keys file.
 """
 
 from __future__ import annotations
@@ -24,22 +26,36 @@ from ..util.tasks import Tasks
 log = logging.getLogger(__name__)
 
 FILE_NAME = "revocations.json"
+INSTALLED_NAME = "rest.revoked"
 FILE_LIMIT = 64 * 1024 * 1024
+
+
+def _read(path: Path) -> list[Revocation]:
+    try:
+        return [decode(Revocation, record) for record in json.loads(files.read(path, FILE_LIMIT) or b"[]")]
+    except (OSError, ValueError, TypeError) as error:
+        log.error("event=revocations_unreadable file=%s why=%s", path, json.dumps(str(error)))
+        return []
 
 
 class KnownRevocations:
     """A master's revocations by record id (`known`), and their file."""
 
-    def __init__(self, state_dir: Path) -> None:
+    def __init__(self, state_dir: Path, keys_file: Path | None = None) -> None:
         self.known: dict[str, Revocation] = {}
         self._path = state_dir / FILE_NAME
         self._saving = asyncio.Lock()
         self._tasks = Tasks("revocations")
-        try:
-            records = json.loads(files.read(self._path, FILE_LIMIT) or b"[]")
-            revocations.merge(self.known, [decode(Revocation, record) for record in records], wall_ms())
-        except (OSError, ValueError, TypeError) as error:
-            log.error("event=revocations_unreadable file=%s why=%s", self._path, json.dumps(str(error)))
+        self._installed, self._version = keys_file and keys_file.with_name(INSTALLED_NAME), (0, 0)
+        revocations.merge(self.known, _read(self._path), wall_ms())
+
+    def current(self) -> dict[str, Revocation]:
+        """Return `known`, after adding the installed revocations if their file has changed. A new key needs no restart either."""
+        with contextlib.suppress(OSError):
+            if self._installed and (version := ((found := self._installed.stat()).st_ino, found.st_ctime_ns)) != self._version:
+                self._version = version
+                self.add(_read(self._installed))
+        return self.known
 
     def add(self, others: Iterable[Revocation]) -> None:
         """Enforce these revocations from now on, and save them in the background."""

@@ -6,6 +6,9 @@ import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+#: The entries of spark_submit_users at the last run, as lines of the form listed:NAME.
+RECORD = "/var/lib/spark-ha/submit-users"
+
 
 @dataclass(frozen=True)
 class Accounts:
@@ -29,11 +32,35 @@ class Steps:
     unknown: Sequence[str]
 
 
+@dataclass(frozen=True)
+class Unlisted:
+    """The submit group's members that were `deleted` from spark_submit_users, its `other` unlisted members, and RECORD's text if new."""
+
+    deleted: Sequence[str]
+    other: Sequence[str]
+    record: str | None
+
+
 def query(wanted: Accounts) -> str:
-    """Return the command whose output `steps` reads."""
+    """Return the command whose output `steps` and `unlisted` read."""
     master = [wanted.master, str(wanted.master_id)] if wanted.master else []
     users, groups = [wanted.spark_user, *wanted.submit_users, *master], [wanted.submit_group, *master]
-    return f"getent passwd {shlex.join(users)}; getent group {shlex.join(groups)}"
+    recorded = f"test -e {RECORD} && cat {RECORD} && cut -d: -f2 {RECORD} | xargs -r -d '\\n' getent passwd"
+    return f"getent passwd {shlex.join(users)}; getent group {shlex.join(groups)}; {recorded}"
+
+
+def unlisted(output: str, wanted: Accounts, master_user: str) -> Unlisted:
+    """Return the members that spark_submit_users does not list, given the output of `query`. A former master also has `master_user`."""
+    entries = [line.strip().split(":") for line in output.splitlines()]
+    recorded = {entry[1] for entry in entries if len(entry) == 2 and entry[0] == "listed"}
+    gid, names = next((entry[2:] for entry in entries if len(entry) == 4 and entry[0] == wanted.submit_group), ("", ""))
+    allowed = {"", wanted.spark_user, master_user, *wanted.submit_users}
+    members = set(names.split(",")) - allowed
+    # gpasswd cannot remove an account from its primary group. Such an account stays in the record, so that each run reports it.
+    primary = {entry[0] for entry in entries if len(entry) == 7 and entry[3] == gid} - allowed
+    record = {*wanted.submit_users, *primary}
+    text = None if record == recorded else "".join(f"listed:{name}\n" for name in sorted(record))
+    return Unlisted(sorted(members & recorded), sorted(members - recorded | primary), text)
 
 
 def steps(output: str, wanted: Accounts) -> Steps:

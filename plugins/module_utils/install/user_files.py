@@ -6,7 +6,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import web_logins
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import revoked_access, web_logins
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import java_argument_file, property_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.user_registry import Registry
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import users as users_file
@@ -26,6 +26,7 @@ def arguments(variables: Variables, defaults: str = "", connect: str = "") -> di
     chosen = variables["__sparkd_secrets"]
     registry = Registry.parse(chosen["registry"])
     numbers, first = registry.numbers(), registry.first_uid
+    revoked = revoked_access.parse(chosen.get("revocations", ""))
     accounts, private = [], {}
     for user in users_file.parse(chosen["users"]).users.values():
         if user.secret:
@@ -35,7 +36,7 @@ def arguments(variables: Variables, defaults: str = "", connect: str = "") -> di
             private[user.account] = {
                 "spark-defaults.conf": f"spark.authenticate.secret {property_line(user.secret)}\n",
                 "secret.opts": java_argument_file({"spark.authenticate.secret": user.secret}),
-                "token": f"{web_logins.user_token(chosen['rest'], user)}\n",
+                "token": f"{web_logins.user_token(chosen['rest'], user, revoked)}\n",
                 "connect.env": connect if CONNECT in user.grants else "",
             }
     return locations(variables) | {

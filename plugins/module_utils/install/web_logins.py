@@ -11,7 +11,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import users as user_lines
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import ownership, user_tokens
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import ownership, revocations, user_tokens
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import (
     CONNECT_USER,
     PLAYBOOK_USER,
@@ -28,6 +28,7 @@ except ImportError:
 else:
     HAS_BCRYPT = True
 
+Revoked = Mapping[str, revocations.Revocation]
 ROLES = ("viewer", "operator")
 #: The shuffle service's account, which can read the secret of every running application.
 SHUFFLE_ACCOUNT = "spark-shuffle"
@@ -154,18 +155,40 @@ def users_file(wanted: Sequence[Login], current: str, secrets: Mapping[str, str]
     return "".join(f"{line(login)}\n" for login in wanted)
 
 
+def with_removed(text: str, former: set[str]) -> str:
+    """Return the text of a users file in which each of the `former` names that it lacks is marked as removed."""
+    listed = user_lines.parse(text)
+    names = former - {*listed.users, *listed.removed, *BUILT_IN, *TOKEN_SUBJECTS}
+    return text + "".join(f"{name}{user_lines.REMOVED}\n" for name in sorted(names))
+
+
 def _hash(password: str, current: str) -> str:
     if _HASH.fullmatch(current) and bcrypt.checkpw(password.encode(), current.encode()):
         return current
     return bcrypt.hashpw(password.encode(), bcrypt.gensalt()).decode()
 
 
-def token(key: str, name: str, role: str) -> str:
-    """Return a JWS (HS256) that is valid as long as the Base64URL `key` is. It contains no time, so every run returns the same token."""
-    return str(jws.sign({"sub": name, "role": role}, base64.urlsafe_b64decode(key + "==")))
+def token(key: str, name: str, role: str, revoked: Revoked | None = None) -> str:
+    """Return a JWS (HS256) that is valid as long as the Base64URL `key` is. Every run returns the same token, until it is `revoked`."""
+    return _host_token(key, {"sub": name, "role": role}, None, revoked or {})
 
 
-def user_token(key: str, user: User) -> str:
+def user_token(key: str, user: User, revoked: Revoked | None = None) -> str:
     """Return a listed user's token for the cluster's hosts. It is valid as long as the Base64URL `key` and the user's secret are."""
-    signing_key = user_tokens.user_key(base64.urlsafe_b64decode(key + "=="), user)
-    return str(jws.sign({"sub": user.name, "role": str(user.role)}, signing_key, user_tokens.KID_PREFIX + user.name))
+    return _host_token(key, {"sub": user.name, "role": str(user.role)}, user, revoked or {})
+
+
+def _host_token(key: str, claims: dict[str, Any], user: User | None, revoked: Revoked) -> str:
+    """Return the first token of a fixed sequence that is not revoked. The first token has no issue time, and the others 1 ms more each."""
+    cluster_key, name = base64.urlsafe_b64decode(key + "=="), claims["sub"]
+    own_key, kid = (user_tokens.user_key(cluster_key, user), user_tokens.KID_PREFIX + name) if user else (cluster_key, "")
+    issued_ms = max((one.at_ms for one in revocations.of_subject(revoked, name)), default=0)
+    key_id = revocations.fingerprint(cluster_key)
+    while True:
+        signed = str(jws.sign(claims, own_key, kid))
+        token_id = revocations.fingerprint(jws.signature(signed.rpartition(".")[0], own_key))
+        credential = revocations.Credential("token", token_id, name, issued_ms if "iat" in claims else None, key_id)
+        if not revocations.is_revoked(revoked, credential):
+            return signed
+        issued_ms += 1
+        claims = claims | {"iat": issued_ms / 1000}

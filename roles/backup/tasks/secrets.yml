@@ -17,11 +17,10 @@
   register: __backup_authorities
   no_log: true
 
-# The password hashes are omitted, because site.yml computes them from the inventory.
 - name: Record the secrets
   ansible.builtin.set_fact:
     __backup_current: >-
-      {{ __backup_secrets.secrets | dict2items | rejectattr('key', 'eq', 'users') | items2dict
+      {{ __backup_secrets.secrets
          | combine(dict(stored.keys() | map('regex_replace', '$', '_ca') | zip(stored.values()))) }}
   vars:
     stored: "{{ __backup_authorities.stored | default({}) }}"

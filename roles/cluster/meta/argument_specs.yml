@@ -34,7 +34,7 @@ argument_specs:
       spark_submit_users:
         description: >-
           Existing accounts to add to spark_submit_group. A host that lacks an account skips it. With spark_separate_users, the members act
-          as the user `shared`. A member is removed only when it becomes the account of a user in spark_web_users.
+          as the user `shared`. An account that you delete from this list leaves the group. Other members cause a warning.
         type: list
         elements: str
         default: []

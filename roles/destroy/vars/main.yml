@@ -39,6 +39,7 @@ _destroy_spark_paths:
   - "{{ cluster_tls_dir }}"
   - "{{ cluster_access_dir }}"
   - /var/lib/spark-ha/switching
+  - /var/lib/spark-ha/submit-users
   - /run/spark-latchkeeper
   - /run/spark-job
 _destroy_zookeeper_paths:

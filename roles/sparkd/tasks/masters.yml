@@ -44,8 +44,8 @@
 
 # These keys verify REST tokens, and running masters reload them. Write them first, so that all masters accept a new key before any
 # client signs a token with it.
-- name: Write the REST keys that the masters accept
+- name: Write a backup's revocations and the REST keys that the masters accept
   become: true
   host_files:
-    files: "{{ _sparkd_secret_files[:3] }}"
+    files: "{{ _sparkd_secret_files[:4] }}"
   no_log: true

@@ -7,6 +7,7 @@
     directory: "{{ hostvars[item].sparkd_secrets_dir | default(sparkd_secrets_dir) }}"
     # This directory has the secrets if the cluster is secure, or was secure until this run.
     preferred: "{{ cluster_secure_secrets_dir }}"
+    revocations: "{{ cluster_revocations_file if cluster_option.cluster_secure else omit }}"
     skip_untrusted: true
   delegate_to: "{{ item }}"
   # Masters that are not part of this run come first. This run cannot change their secrets, so their secrets take precedence.

@@ -32,13 +32,17 @@
   no_log: true
   check_mode: false
 
+- name: Read the revoked tokens and the former users from -e @BACKUP
+  run_once: true
+  backup_access:
+  register: __sparkd_backup
+
 - name: Select or generate the secrets
   run_once: true
   ansible.builtin.set_fact:
     __sparkd_secrets: >-
       {{ _sparkd_existing | spark_ha.standalone.sparkd_secret_set(
-           {'cluster': sparkd_cluster_secret, 'rest': cluster_rest_key or sparkd_rest_key, 'zookeeper': sparkd_zookeeper_secret},
-           cluster_option.sparkd_rotate, now().timestamp(), cluster_option.sparkd_rest_overlap_s) }}
+           _sparkd_given, cluster_option.sparkd_rotate, now().timestamp(), cluster_option.sparkd_rest_overlap_s) }}
   no_log: true
 
 - name: Select or generate Spark's secret, the logins and the tokens
@@ -47,10 +51,7 @@
   ansible.builtin.set_fact:
     __sparkd_secrets: >-
       {{ __sparkd_secrets | spark_ha.standalone.sparkd_secure_set(
-           _sparkd_existing,
-           {'spark': spark_auth_secret, 'admin': spark_admin_password, 'cluster': sparkd_cluster_secret, 'registry': sparkd_user_registry,
-            'first_uid': cluster_option.spark_users_first_uid},
-           cluster_option.sparkd_rotate, cluster_option.spark_web_users,
+           _sparkd_existing, _sparkd_given, cluster_option.sparkd_rotate, cluster_option.spark_web_users,
            {'shared': cluster_option.spark_shared_secret_enabled, 'connect': cluster_connect | length > 0}
            if cluster_option.spark_separate_users else {}) }}
   no_log: true

@@ -1,6 +1,17 @@
 ---
 _sparkd_archive: "{{ __sparkd_trees.trees[__sparkd_python.stdout | trim] }}"
 
+# The values from the inventory or from a backup.
+_sparkd_given:
+  cluster: "{{ sparkd_cluster_secret }}"
+  rest: "{{ cluster_rest_key or sparkd_rest_key }}"
+  zookeeper: "{{ sparkd_zookeeper_secret }}"
+  spark: "{{ spark_auth_secret }}"
+  admin: "{{ spark_admin_password }}"
+  registry: "{{ sparkd_user_registry }}"
+  first_uid: "{{ cluster_option.spark_users_first_uid }}"
+  revoked: "{{ __sparkd_backup.access.revoked | default('') }}"
+  logins: "{{ __sparkd_backup.access.logins | default('') }}"
 _sparkd_existing: >-
   {{ __sparkd_masters
      + ([] if __sparkd_host is skipped else ansible_play_hosts | map('extract', hostvars, ['__sparkd_host', 'secrets'])) }}

@@ -1,0 +1,14 @@
+"""Read the revocations and the login names of the backup that `-e @BACKUP` has loaded."""
+
+from __future__ import annotations
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import revoked_access
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+
+
+class ActionModule(HostAction):
+    """See the documentation of the backup_access module."""
+
+    def steps(self) -> None:
+        """Read the raw variables. The records contain users' text, which Jinja would evaluate."""
+        self.result["access"] = revoked_access.in_backup(self.task_vars)
