@@ -44,7 +44,8 @@ class ActionModule(DocumentedAction):
 
         The result's key ``fragile`` lists the hosts whose Apache Spark worker cannot be restarted without killing executors.
         ``switch`` is true if the run must stop the cluster to change its security settings, and ``stops_zookeeper`` if that includes the
-        ensemble. ``replaces_ssh_keys`` is true if the switch turns separate users on. ``layout`` is the value of cluster_layout.
+        ensemble. ``turns_users_on`` is true if the switch turns separate users on, and ``replaces_ssh_keys`` if it may do so.
+        ``layout`` is the value of cluster_layout.
         """
         result: dict[str, Any] = {}
         probes = host_probes(variables)
@@ -80,6 +81,7 @@ class ActionModule(DocumentedAction):
             problems += launcher.evaluate(needs, probed, bool(switch))
             result |= {"switch": bool(switch), "stops_zookeeper": bool(switch and switch.stops_zookeeper)}
             result["replaces_ssh_keys"] = security_switch.replaces_ssh_keys(switch, needs)
+            result["turns_users_on"] = security_switch.turns_users_on(needs, facts)
             switching = preflight_measured.switches_daemons(needs, remaining)
             result |= {"fragile": preflight_applications.fragile(needs, remaining), "accept_application_loss": bool(accepted)}
             result["fips"] = any(probe.get("survey", {}).get("fips") == "1" for probe in remaining.values())

@@ -6,7 +6,7 @@ DOCUMENTATION:
     - Takes each CA from the inventory or from a master, or generates it.
     - This filter is internal to the collection's roles.
   author: spark-ha contributors (!UNKNOWN)
-  positional: supplied, masters, in_run, rotate, cluster_name
+  positional: supplied, masters, in_run, rotate, cluster_name, turns_users_on
   options:
     _input:
       description: The loop results of the module certificate_authorities for the masters and the ZooKeeper servers.
@@ -32,6 +32,10 @@ DOCUMENTATION:
       description: The cluster's name, which appears in the name of a generated CA.
       type: str
       required: true
+    turns_users_on:
+      description: Whether the run turns separate users on, which replaces a generated web CA.
+      type: bool
+      default: false
 
 EXAMPLES: |
   value: "{{ read.results | spark_ha.standalone.certificate_authorities({'web': ''}, masters, ansible_play_hosts, [], 'spark') }}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
@@ -16,6 +17,7 @@ def certificate_authorities(
     in_run: Sequence[str],
     rotate: Sequence[str],
     cluster_name: str,
+    turns_users_on: bool = False,
 ) -> dict[str, Any]:
     """Return the PEM text of each CA in `supplied` (`authorities`), or an error message (`problem`).
 
@@ -38,9 +40,13 @@ def certificate_authorities(
     ]
     if unknown := [str(name) for name in rotate if name not in ROTATE_CHOICES]:
         return {"authorities": {}, "problem": f"certificates_rotate contains {', '.join(unknown)}. Use {', '.join(ROTATE_CHOICES)}."}
+    by_kind = dict.fromkeys(supplied, hosts)
+    if turns_users_on:  # This switch stops all services that use the web CA.
+        by_kind["web"] = [replace(host, running=False) for host in hosts]
+        rotate = rotate if supplied.get("web") else [*rotate, "web_ca"]
     try:
         now = datetime.now(UTC)
-        texts = {kind: selection.select(kind, str(text or ""), hosts, rotate, cluster_name, now) for kind, text in supplied.items()}
+        texts = {kind: selection.select(kind, str(text or ""), by_kind[kind], rotate, cluster_name, now) for kind, text in supplied.items()}
     except pem.CertificateError as error:
         return {"authorities": {}, "problem": str(error)}
     return {"authorities": texts, "problem": ""}

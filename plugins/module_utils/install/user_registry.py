@@ -145,5 +145,6 @@ def separated(
     # Until this run, submitted code could read the cluster secret and operator.token, which the REST key signs.
     if existing("rest") and not is_separate(existing("users")):
         exposed = {name: hashlib.sha256(existing(name).encode()).hexdigest() for name in ("cluster", "rest")}
-        result |= {"shared_secrets": json.dumps(exposed), "cluster": given.get("cluster") or secrets.token_urlsafe(32)}
+        result |= {name: str(given.get(name) or secrets.token_urlsafe(32)) for name in exposed}
+        result |= {"shared_secrets": json.dumps(exposed), "rest_keys": f"{result['rest']}\n"}
     return result

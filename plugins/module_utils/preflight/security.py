@@ -183,7 +183,8 @@ def _separate_users(inventory: Inventory, hosts: list[str]) -> Iterator[Problem]
     if not as_bool(get("spark_separate_users", False)):
         if as_bool(get("spark_shared_secret_enabled", True)) is False:
             problem = "Without separate users, all applications use the shared secret."
-            yield Problem(everywhere, "spark_shared_secret_enabled", "false", problem, "set spark_separate_users: true.")
+            fix = "remove this variable to run without separate users, or set spark_separate_users: true."
+            yield Problem(everywhere, "spark_shared_secret_enabled", "false", problem, fix)
         return
     if (first := as_int(get("spark_users_first_uid"))) is not None and not 1000 <= first < 2**31 - 2**20:
         yield Problem(everywhere, "spark_users_first_uid", str(first), "This is not the id of an ordinary user.", "use 70000.")

@@ -51,6 +51,7 @@ def probe(request: Mapping[str, Any], root: Path = Path("/")) -> dict[str, Any]:
         "certificates": certificates(root),
         "user_files": exists(f"{conf_dir}/users"),
         "unfinished": exists(MARKER),
+        "separating": "separate users" in read(MARKER),
         "secret": fingerprint(_property(defaults, "spark.authenticate.secret")),
         "cipher": _property(defaults, "spark.network.crypto.cipher"),
         "zookeeper_tls": ZOOKEEPER_TLS in zoo_cfg if zoo_cfg else None,

@@ -59,6 +59,8 @@ def request(inventory: Inventory, host: str) -> dict[str, Any]:
         "zookeeper_tls": bool(as_bool(get("zookeeper_tls", False))),
         "secret": fingerprint(property_line(get("spark_auth_secret") or "")),
         "rotate": "spark" in (as_list(get("sparkd_rotate")) or ()),
+        "own_ca": bool(get("certificates_web_ca")),
+        "shared": as_bool(get("spark_shared_secret_enabled", True)) is not False,
         "cipher": str(get("spark_auth_cipher") or "gcm"),
         "daemons": str(get("spark_daemons") or ""),
         "store": _store(inventory, host) if master else "",
@@ -122,6 +124,13 @@ def replaces_ssh_keys(switch: Switch | None, needs: ByHost) -> bool:
     return wanted and switch is not None and switch.variable in ("cluster_secure", "spark_separate_users")
 
 
+def turns_users_on(needs: ByHost, facts: ByHost) -> bool:
+    """Return whether the run turns separate users on, or finishes a switch that did. Until then, jobs could read the hosts' TLS keys."""
+    states = [found["security"] for host, found in facts.items() if found.get("security") and needs.get(host)]
+    deciding = [state for state in states if "master" in state["services"]] or [state for state in states if state["services"]]
+    return replaces_ssh_keys(find(needs, facts), needs) and any(state.get("separating") or not state.get("users") for state in deciding)
+
+
 def _change(wanted: Mapping[str, Any], deployed: Mapping[str, Any]) -> tuple[str, str, str] | None:
     """Return the variable, the value and the description of the first setting that differs on a host."""
     if wanted["secure"] != deployed["secure"]:
@@ -146,7 +155,20 @@ def check(switch: Switch, needs: ByHost, facts: ByHost, run: Run) -> list[Proble
         problem = f"{switch.action} stops and reconfigures all hosts together, but {cause}."
         fix = "run ansible-playbook site.yml without --limit, --tags and --skip-tags. Repair or remove unreachable hosts first."
         return [Problem(tuple(run.absent), switch.variable, switch.value, problem, fix)]
-    return [*_combined(switch, needs, facts), *_running_work(switch, facts, run.accepted)]
+    return [*_combined(switch, needs, facts), *_running_work(switch, facts, run.accepted), *_left_over(needs, facts)]
+
+
+def _left_over(needs: ByHost, facts: ByHost) -> Iterator[Problem]:
+    """Warn about a CA that turning separate users on does not replace, and about drivers that cannot start afterwards."""
+    wanted = {host: needs[host]["security"] for host in facts if needs.get(host)} if turns_users_on(needs, facts) else {}
+    if hosts := tuple(host for host, one in wanted.items() if one.get("own_ca") and facts[host].get("security", {}).get("secure")):
+        problem = "Earlier jobs could read the hosts' TLS keys, whose certificates stay valid as long as their CA is in use."
+        yield Problem(hosts, "certificates_web_ca", NOT_SHOWN, problem, "supply a new CA, unless this one is new.", warning=True)
+    work = {item for found in facts.values() for item, owner in (found.get("master") or {}).get("owners", {}).items() if not owner}
+    drivers = sorted(item for item in work if item.startswith("driver"))
+    if drivers and (hosts := tuple(host for host, one in wanted.items() if not one.get("shared", True))):
+        problem = f"The drivers {applications.names(drivers)} have no owner, and cannot start without the user shared."
+        yield Problem(hosts, "spark_shared_secret_enabled", "false", problem, "set it to true until they have finished.", warning=True)
 
 
 def _combined(switch: Switch, needs: ByHost, facts: ByHost) -> Iterator[Problem]:

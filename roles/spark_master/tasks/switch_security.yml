@@ -15,13 +15,17 @@
   host_files:
     files:
       - path: /var/lib/spark-ha/switching
-        content: "A change of the security settings has not finished. Run site.yml.\n"
+        # Preflight searches this text for "separate users".
+        content: >
+          A change {{ 'to separate users' if __preflight_verdict.turns_users_on | default(false) else 'of the security settings' }}
+          has not finished. Run site.yml.
 
-# The masters stop before the workers, so that no queued driver is launched on a worker that is about to stop.
+# The masters stop first. They would otherwise start queued drivers on the cores that the other services release.
 - name: Stop the services
   ansible.builtin.include_role: {name: service, rolespec_validate: false}
   loop: >-
-    {{ lookup('spark_ha.standalone.catalogue', 'applications') + ['master', 'worker', 'shuffle']
+    {{ ['master'] + lookup('spark_ha.standalone.catalogue', 'applications') + ['worker', 'shuffle']
+       + (['history'] if __preflight_verdict.turns_users_on | default(false) else [])
        + (['zookeeper'] if __preflight_verdict.stops_zookeeper else []) }}
   loop_control: {loop_var: _spark_master_stopping}
   vars:
