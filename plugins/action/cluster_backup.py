@@ -19,6 +19,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.file im
     verify,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import printable
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import revoked_access
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.coordination.backup import summary
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
@@ -36,7 +37,8 @@ class ActionModule(DocumentedAction):
         variable = "backup_file" if args["records"] is not None else "backup_verify" if args["verify"] else "restore_from"
         try:
             if args["records"] is not None:
-                return self._save(path, Backup(args["cluster"] or "", args["records"], args["secrets"] or {}), args["keep"])
+                saved = revoked_access.for_backup(args["secrets"] or {})
+                return self._save(path, Backup(args["cluster"] or "", args["records"], saved), args["keep"])
             if args["verify"]:
                 found, records = verify(self._read(path))
                 secrets = ", ".join(sorted(found.secrets)) or "none"

@@ -37,6 +37,12 @@ def login_names(known: Iterable[Mapping[str, str]]) -> set[str]:
     return names
 
 
+def for_backup(secrets: Mapping[str, str]) -> dict[str, str]:
+    """Return a master's secrets with only the names from its users file. site.yml computes the password hashes from the inventory."""
+    saved = {**secrets, "logins": " ".join(sorted(login_names([secrets])))}
+    return {name: value for name, value in saved.items() if value and name != "users"}
+
+
 def in_backup(variables: Mapping[str, Any]) -> dict[str, str]:
     """Return the revocations (`revoked`) and the login names (`logins`) in the variables of `-e @BACKUP`. Raises ValueError."""
     if variables.get("what") != backup_file.WHAT:

@@ -1,5 +1,5 @@
 ---
-# These tasks set __backup_current to the secrets that a backup of this master contains.
+# These tasks set __backup_current to the secrets of this master.
 - name: Read sparkd's secrets
   become: true
   sparkd_secrets:

@@ -20,7 +20,7 @@ spark_jobs_group: spark-jobs
 spark_oidc_issuer: "" # URL of the OpenID Connect provider whose tokens the masters of a secure cluster accept, exactly as in the claim iss.
 spark_oidc_audience: "" # The cluster's client id at the provider. Passed to sparkd as spark.sparkd.oidc.audience.
 spark_oidc_name_claim: email # Claim that selects an entry of spark_web_users.
-spark_oidc_groups_claim: groups # Claim with the user's groups. Passed to sparkd as spark.sparkd.oidc.groupsClaim.
+spark_oidc_groups_claim: groups # Claim with the user's groups.
 spark_oidc_viewer_groups: [] # The provider's groups whose members are viewers, unless spark_web_users lists them.
 spark_oidc_operator_groups: [] # The provider's groups whose members are operators, unless spark_web_users lists them.
 spark_oidc_ca_file: "" # Existing PEM file on the masters with the CA certificates that verify the provider.
