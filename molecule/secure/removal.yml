@@ -11,7 +11,13 @@
     ssh: ssh -o BatchMode=yes
   tasks:
     - name: Create the user
-      ansible.builtin.user: {name: leaver, groups: [spark-submit]}
+      ansible.builtin.user: {name: leaver}
+
+    - name: List the user in spark_submit_users
+      ansible.builtin.include_tasks:
+        file: ../shared/tasks/site.yml
+        apply: &controller {delegate_to: localhost, become: false}
+      vars: {site_options: [--tags, spark_install, -e, spark_submit_users=leaver]}
 
     - name: Copy the check
       ansible.builtin.copy: {src: files/access.py, dest: /run/molecule-access.py, mode: "0644"}
@@ -44,14 +50,8 @@
       changed_when: false
       failed_when: "'Permission denied' not in moved.stderr or moved.stdout != ''"
 
-    - name: Remove the user from the group
-      ansible.builtin.command: gpasswd -d leaver spark-submit
-      changed_when: true
-
     - name: Stop the cluster
-      ansible.builtin.include_tasks:
-        file: ../shared/tasks/site.yml
-        apply: &controller {delegate_to: localhost, become: false}
+      ansible.builtin.include_tasks: {file: ../shared/tasks/site.yml, apply: *controller}
       vars: {site_playbook: playbooks/stop.yml}
 
     - name: Verify that the ssh session is still open
@@ -63,6 +63,12 @@
       vars:
         site_options:
           - --extra-vars=sparkd_rotate=spark,rest,cluster sparkd_rest_overlap_s=0 ssh_trust_rotate=true certificates_rotate=web_ca
+
+    - name: Verify that the user has left the submit group
+      ansible.builtin.command: id -nG leaver
+      register: member
+      changed_when: false
+      failed_when: member.stdout != 'leaver'
 
     - name: Find the new leader
       ansible.builtin.include_tasks: ../shared/tasks/masters.yml

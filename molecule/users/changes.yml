@@ -33,7 +33,7 @@
   tasks:
     - name: Verify the services, the drivers and the credentials
       ansible.builtin.include_tasks: tasks/step.yml
-      loop: [nothing_restarted, users_changed]
+      loop: [nothing_restarted, users_changed, revoke_host_tokens]
 
 - name: Retire the shared secret
   hosts: localhost
@@ -47,6 +47,6 @@
   hosts: all
   gather_facts: false
   tasks:
-    - name: Verify that the masters reject the shared secret
+    - name: Verify that the masters reject the shared secret and the revoked tokens
       ansible.builtin.include_tasks: tasks/step.yml
-      loop: [nothing_restarted, shared_secret_is_rejected]
+      loop: [nothing_restarted, shared_secret_is_rejected, host_tokens_are_replaced]

@@ -13,6 +13,7 @@ scenario:
     - side_effect ../../playbooks/wordcount.yml
     - side_effect ../../playbooks/drills/leader_kill.yml
     - side_effect changes.yml
+    - side_effect off.yml
     - destroy
 ansible:
   playbooks:

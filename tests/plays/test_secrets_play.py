@@ -12,6 +12,12 @@ import pytest
 import yaml
 from playing import run
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import file as backup_file
+from sparkd.coordination import backup, records
+from sparkd.core.codec import encode
+from sparkd.core.revocations import Revocation
+from sparkd.master.revocations import INSTALLED_NAME
+
 GROUPS = {"spark_masters": ("a", "b"), "spark_workers": ("w",)}
 
 
@@ -206,3 +212,27 @@ def test_a_switch_validates_the_accounts_before_it_stops_the_cluster(tmp_path: P
     (tmp_path / "hosts.json").write_text(json.dumps({**groups, "all": {"vars": everyone}}))
     output = run(tmp_path / "hosts.json", tmp_path / "play.yml", "-e", f"cluster_secure_secrets_dir={tmp_path}/master")[1]
     assert ("no-such does not exist on this worker" in output, "the cluster stops" in output) == (separate, not separate), output
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to root")
+@pytest.mark.parametrize("secure", [True, False])
+def test_a_backup_installs_its_revocations_with_its_key(tmp_path: Path, secure: bool) -> None:
+    revoked = Revocation("subject", "{{ 1 / 0 }}", 5)  # Users' text must not be evaluated.
+    raws = {("meta", revoked.id): records.encode("meta", revoked.id, 1, encode(revoked))}
+    exported = backup.encode(backup.Backup("a" * 32, 1, 1, False, "ZOOKEEPER", raws)).decode()
+    (tmp_path / "backup.json").write_text(backup_file.encode(backup_file.Backup("c", exported, {"rest": "k" * 44, "logins": "olga"})))
+    variables = {
+        **{"ansible_connection": "local", "ansible_python_interpreter": sys.executable, "ansible_become": False},
+        **{"spark_user": "root", "spark_group": "root", "spark_master_user": "root", "spark_state_dir": str(tmp_path)},
+        **{"cluster_secure": secure, "spark_recovery_mode": "NONE", "spark_web_users": {"ada": {}}},
+        **{"cluster_secure_secrets_dir": f"{tmp_path}/master", "cluster_viewer_token_file": f"{tmp_path}/access/token"},
+    }
+    (tmp_path / "hosts.json").write_text(json.dumps({"spark_masters": {"hosts": {"m": {}}}}))
+    task = {"ansible.builtin.import_role": {"name": "sparkd", "tasks_from": "secrets", "rolespec_validate": False}}
+    (tmp_path / "play.yml").write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": [task]}]))
+    for arguments in (["-e", f"@{tmp_path}/backup.json"], []):
+        code, output = run(tmp_path / "hosts.json", tmp_path / "play.yml", "-e", json.dumps(variables), *arguments)
+        assert code == 0 and (arguments or "changed=0" in output), output
+        (installed,) = json.loads((tmp_path / ("master" if secure else "secrets") / INSTALLED_NAME).read_text())
+        assert installed["name"] == revoked.name
+        assert not secure or "olga::removed" in (tmp_path / "master/users").read_text()

@@ -105,3 +105,17 @@ def test_existing_accounts_need_no_step() -> None:
 def test_a_conflicting_id_is_rejected(entry: str, message: str) -> None:
     with pytest.raises(ValueError, match=message):
         secure_accounts.steps(SPARK + entry, WANTED)
+
+
+@pytest.mark.parametrize(
+    ("recorded", "expected"),
+    [
+        ("", ([], ["cy", "dan"], "listed:ada\nlisted:bob\n")),
+        ("listed:ada\r\nlisted:bob\r\n", ([], ["cy", "dan"], None)),
+        ("listed:cy\nlisted:spark\nlisted:gone\n", (["cy"], ["dan"], "listed:ada\nlisted:bob\n")),
+        ("listed:ada\nlisted:bob\nlisted:eve\neve:x:7:900::/:/bin/sh\n", ([], ["cy", "dan", "eve"], None)),
+    ],
+)
+def test_only_recorded_members_leave_the_submit_group(recorded: str, expected: tuple[Any, ...]) -> None:
+    output = f"{SPARK}spark-submit:x:900:spark,spark-master,ada,cy,dan\n{recorded}"
+    assert secure_accounts.unlisted(output, WANTED, "spark-master") == secure_accounts.Unlisted(*expected)

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from test_preflight_rules import inventory, one
 
+from ansible_collections.spark_ha.standalone.plugins.filter.certificates import certificate_authorities
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import spark_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import security_probe, security_switch
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.security_switch import Run, Switch
@@ -75,6 +76,7 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, dict[str, str]], tuple[str, boo
     "users off": (SECURE, {"m": USERS_FILES | MASTER}, ("spark_separate_users", False)),
     "rotation with users": (USERS | {"sparkd_rotate": ["spark"]}, {"m": USERS_FILES | MASTER}, ("sparkd_rotate", False)),
     "users on, interrupted": (USERS, {"m": USERS_FILES | MASTER | UNFINISHED}, ("cluster_secure", True)),
+    "users on, resumed": (USERS, {"m": USERS_FILES | MASTER | {security_probe.MARKER: "to separate users"}}, ("cluster_secure", True)),
     "interrupted after the files changed": (SECURE, {"m": SECURE_FILES | MASTER | UNFINISHED}, ("cluster_secure", True)),
     "interrupted and reverted": (OPEN, {"m": OPEN_FILES | MASTER | UNFINISHED}, ("cluster_secure", True)),
 }
@@ -87,6 +89,7 @@ def test_which_changes_stop_the_cluster_and_the_ensemble(tmp_path: Path, case: s
     switch = security_switch.find(needs, facts)
     assert (switch and (switch.variable, switch.stops_zookeeper)) == expected
     assert security_switch.replaces_ssh_keys(switch, needs) == case.startswith("users on")
+    assert security_switch.turns_users_on(needs, facts) == (case in ("users on", "users on, resumed"))
     assert "a-secret-with" not in repr((needs, facts, switch))
 
 
@@ -165,3 +168,22 @@ def test_a_switch_keeps_the_daemons_and_the_state_store(
 def test_only_an_explicit_false_turns_a_protection_off(tmp_path, variables, files, expected):
     problems = security_switch.forgotten(*cluster(tmp_path, variables, m=files | MASTER, w={}))
     assert [problem.variable for problem in problems if not problem.warning] == expected
+
+
+def test_turning_users_on_replaces_only_a_generated_web_ca() -> None:
+    def select(stored: dict[str, str], web: str = "", turns_on: bool = True) -> Any:
+        hosts = [{"item": "m", "stored": stored, "trusted": stored, "running": True}]
+        return certificate_authorities(hosts, {"web": web, "zookeeper": ""}, ["m"], ["m"], [], "c", turns_on)["authorities"]
+
+    old = select({})
+    new = select(old)
+    assert new["web"] != old["web"] and new["zookeeper"] == old["zookeeper"]
+    assert select(old, turns_on=False) == select(old, old["web"]) == old and select(old, new["web"]) == new
+
+
+@pytest.mark.parametrize(("variable", "value"), [("certificates_web_ca", "PEM"), ("spark_shared_secret_enabled", False)])
+def test_turning_users_on_warns_about_a_supplied_ca_and_about_drivers_without_an_owner(tmp_path: Path, variable: str, value: Any) -> None:
+    needs, facts = cluster(tmp_path, USERS | {variable: value}, m=SECURE_FILES | MASTER)
+    facts["m"]["master"] = {"status": "ALIVE", "apps": [], "owners": {"driver-1": ""}}
+    problem = one(security_switch.check(ON, needs, facts, Run()))
+    assert problem.warning and problem.variable == variable

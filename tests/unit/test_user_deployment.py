@@ -21,6 +21,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.client import 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
     files_plan,
     job_accounts,
+    revoked_access,
     user_changes,
     user_files,
     web_logins,
@@ -33,6 +34,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.support.maskin
 from ansible_collections.spark_ha.standalone.plugins.modules import spark_users
 from ansible_collections.spark_ha.standalone.plugins.modules.spark_users import private_files
 from sparkd.config.users import parse
+from sparkd.core import codec, revocations
 from sparkd.http.security import auth
 
 SUBMITTER = {"role": "submitter"}
@@ -137,16 +139,50 @@ def test_a_backup_restores_the_secrets_on_rebuilt_masters() -> None:
     assert secrets(deploy(rebuilt, registry=saved["sparkd_user_registry"], spark=saved["spark_auth_secret"])) == secrets(first)
 
 
-def test_turning_users_on_replaces_the_cluster_secret_and_off_keeps_the_registry() -> None:
+def test_turning_users_on_replaces_the_generated_secrets_and_off_keeps_the_registry() -> None:
     before = deploy(users={"vic": {}}, shared=None)
     on = deploy(before)
-    assert on["cluster"] != before["cluster"] and (on["spark"], on["rest"]) == (before["spark"], before["rest"])
+    assert on["cluster"] != before["cluster"] and on["spark"] == before["spark"]
+    assert on["rest_keys"].split() == [on["rest"]] != [before["rest"]] and deploy(on)["rest"] == on["rest"]
+    assert on["operator_token"] == deploy(on)["operator_token"] != before["operator_token"]
+    assert deploy(before, rest=before["rest"])["rest"] == before["rest"]
     assert set(json.loads(on["shared_secrets"])) == {"cluster", "rest"} and deploy(on)["cluster"] == on["cluster"]
     assert deploy(before, cluster=before["cluster"])["cluster"] == before["cluster"]
     off = deploy(on, {"vic": {}}, shared=None)
-    assert off["users"] == before["users"] and secrets(deploy(off)) == secrets(on)
+    assert off["users"] == before["users"] + "ada::removed\nbob::removed\n" and secrets(deploy(off)) == secrets(on)
     token, cluster = security.rotation_warnings({"m": {"shared_secrets": ["cluster", "rest"]}}, False)
     assert "sparkd_rotate=rest" in token and "sparkd_cluster_secret" in cluster
+
+
+def test_a_removed_login_stays_removed_without_separate_users() -> None:
+    first = deploy(deploy(users={}, shared=None), {"vic": {}, "olga@x.org": {}, "prometheus": {}}, shared=None)
+    removed = deploy(first, {"vic": {}}, shared=None)
+    rebuilt = deploy(None, {"vic": {}}, shared=None, logins=revoked_access.for_backup(removed)["logins"])
+    for chosen in (removed, deploy(removed, {"vic": {}}, shared=None), deploy(removed), rebuilt):
+        assert parse(chosen["users"]).removed == {"olga@x.org"}
+    assert not parse(deploy(removed, {"vic": {}, "olga@x.org": {}}, shared=None)["users"]).removed
+    with pytest.raises(ValueError, match="removed"):
+        access.listed_user("Olga@x.org", removed["users"])
+
+
+@pytest.mark.parametrize("subject", ["ada", "submitters", "spark-ha-probes"])
+def test_a_run_replaces_only_the_revoked_token_on_the_hosts(subject: str) -> None:
+    first, known = deploy(), {}
+    key, listed = base64.urlsafe_b64decode(first["rest"] + "=="), parse(first["users"])
+
+    def run() -> dict[str, Any]:
+        chosen = deploy(first | {"revocations": json.dumps(list(map(codec.encode, known.values())))})
+        files = json.loads(user_files.arguments(defaultdict(str, {"__sparkd_secrets": chosen}))["content"])["files"]
+        found = [chosen["operator_token"], chosen["viewer_token"], *(one["token"].strip() for one in files.values())]
+        return {one.subject: one for one in (auth.read_listed(token, key, listed).credential for token in found)}
+
+    for step, kind in enumerate(("token", "token", "subject", "token", "subject")):
+        before = run()
+        name = subject if kind == "subject" else before[subject].id
+        revocations.merge(known, [revocations.Revocation(kind, name, 1_800_000_000_000 + 10 * step, keys=(before[subject].key_id,))], 0)
+        after = run()
+        assert revocations.is_revoked(known, before[subject]) and not revocations.is_revoked(known, after[subject])
+        assert after == run() == before | {subject: after[subject]}
 
 
 def test_created_accounts_have_valid_and_distinct_names() -> None:
@@ -165,6 +201,7 @@ SEPARATE = {"spark_daemons": "sparkd", "cluster_secure": True, "zookeeper_tls": 
         ({"ada": SUBMITTER}, {"spark_separate_users": False}, "needs separate users"),
         ({}, {"cluster_secure": False}, "Only a secure cluster"),
         ({}, {"spark_separate_users": False, "spark_shared_secret_enabled": False}, "use the shared secret"),
+        ({"al@x.org": {}, "Al@x.org": {}}, {}, "differ only in case"),
         ({"spark-ha": SUBMITTER}, {}, "built-in user"),
         ({"shared": {"password": "x"}}, {}, "built-in user"),
         ({"prometheus": SUBMITTER}, {}, "own tokens"),
@@ -188,6 +225,7 @@ def test_preflight_reports_each_mistake_once(users: dict[str, Any], more: dict[s
 
 def test_preflight_accepts_valid_users() -> None:
     users = USERS | {"shared": {"queues": ["etl"]}, "dan@example.com": {"role": "operator", "account": "dan", "queues": "*"}}
+    users |= dict.fromkeys(("auth0|123", "o'name@example.org", "-subject", "a_x.org#EXT#@y.org"), SUBMITTER)
     assert rules.check(inventory(everyone=SEPARATE | {"spark_web_users": users, "spark_queues": {"etl": {}}})) == []
 
 

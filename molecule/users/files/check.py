@@ -31,6 +31,8 @@ OPERATOR = "spark-ha"
 PROJECT, RUN, PRIVATE = Path(__file__).with_name("project"), Path("/srv/shared/run"), Path("/etc/spark/users")
 WORK, HISTORY, WAREHOUSE = Path("/var/lib/spark/work"), Path("/srv/shared/history"), Path("/srv/shared/warehouse")
 BUNDLE = Path("/srv/shared/bundle")
+HOSTS_TOKEN, PROBE_TOKEN = Path("/etc/spark/operator.token"), Path("/etc/spark-ha/access/token")
+EXPOSED = (HOSTS_TOKEN, Path("/etc/spark-ha/tls/web-ca.pem"), Path("/var/lib/spark/secrets/cluster.secret"))
 SMALL = "--driver-memory 512m --executor-memory 512m --executor-cores 1"
 SERVICES = ("zookeeper", "spark-master", "spark-worker", "spark-shuffle", "spark-history", "spark-connect")
 DAEMON_SECRETS = (
@@ -100,7 +102,7 @@ def state() -> dict[str, Any]:
 
     def find() -> dict[str, Any] | None:
         for host in HOSTS:
-            status, text = request(token(OPERATOR), "GET", f"{host}:8080/json/")
+            status, text = request(PROBE_TOKEN.read_text().strip(), "GET", f"{host}:8080/json/")
             if status == 200 and (found := json.loads(text))["status"] == "ALIVE" and found["aliveworkers"] == len(HOSTS):
                 return {**found, "leader": host}
         return None
@@ -406,6 +408,63 @@ def shared_secret_is_rejected() -> None:
     """Verify that the leader accepts a user's secret, but not the shared secret."""
     expect(is_accepted(secret_in(PRIVATE / "spark-carol/spark-defaults.conf")))
     expect(not is_accepted(secret_in(Path("/root/shared.conf"))))
+
+
+def status_with(bearer: str) -> int:
+    """Return the status of the leader's response to a token."""
+    return request(bearer.strip(), "GET", f"{state()['leader']}:8080/json/")[0]
+
+
+def credentials() -> list[str]:
+    """Return the credentials that jobs can read without separate users, starting with the hosts' token."""
+    key = re.findall(r"PRIVATE KEY-----\n([^-]+)-----END", Path("/etc/spark-ha/tls/host-web.pem").read_text())[0]
+    return [*(path.read_text() for path in EXPOSED), key]
+
+
+def before_switch() -> None:
+    """Fill all cores, and queue drivers that finish only under the account that they have after the switch."""
+    submitter, account = (ACCOUNTS["alice"], "spark") if PRIVATE.exists() else ("root", "spark-shared")
+    for _ in range(11):
+        shell(submitter, f"sparkd submit --memory 64m -- sh -c 'test $(id -un) = {account} || sleep 3000'")
+    ids = [entry["id"] for entry in state()["activedrivers"] if entry["state"] == "SUBMITTED"]
+    expect(len(ids) >= 3, ids)
+    Path("/root/switch").write_text(json.dumps({"queued": ids, "credentials": credentials()}))
+
+
+def queued_drivers_finish() -> None:
+    """Verify that the switch has killed none of the drivers that were queued."""
+    until(lambda: not state()["activedrivers"], 120)
+    ended = {entry["id"]: entry["state"] for entry in state()["completeddrivers"]}
+    expect({ended[name] for name in json.loads(Path("/root/switch").read_text())["queued"]} == {"FINISHED"}, ended)
+
+
+def credentials_are_replaced() -> None:
+    """Verify that turning users on has replaced each credential."""
+    before = json.loads(Path("/root/switch").read_text())["credentials"]
+    expect(not set(before) & set(credentials()), "a credential was kept")
+    expect([status_with(before[0]), status_with(credentials()[0])] == [403, 200])
+
+
+def revoke_host_tokens() -> None:
+    """Revoke alice's token by its subject, and the hosts' token by its id."""
+    revoked = [token(ACCOUNTS["alice"]), HOSTS_TOKEN.read_text()]
+    Path("/root/revoked").write_text(" ".join(revoked))
+    expect("generation" in shell(OPERATOR, "sparkd revoke --subject alice").stdout)
+    shell("root", f"sparkd revoke {HOSTS_TOKEN}")
+    expect(list(map(status_with, revoked)) == [403, 403])
+
+
+def host_tokens_are_replaced() -> None:
+    """Verify that only the new tokens work."""
+    tokens = [*Path("/root/revoked").read_text().split(), token(ACCOUNTS["alice"]), HOSTS_TOKEN.read_text()]
+    expect(list(map(status_with, tokens)) == [403, 403, 200, 200])
+
+
+def users_are_off() -> None:
+    """Verify that nothing was rotated, that alice submits as spark, and that bob stays removed."""
+    expect(json.loads(Path("/root/switch").read_text())["credentials"] == credentials(), "a credential was replaced")
+    expect(runs_as(ACCOUNTS["alice"]).stdout.strip() == "spark" and not PRIVATE.exists())
+    expect([status_with(shell("root", f"sparkd token --subject {name}").stdout) for name in ACCOUNTS] == [200, 403])
 
 
 def records() -> dict[str, list[Any]]:

@@ -19,6 +19,7 @@ from http_fakes import Client, FakeMaster, serving
 from oidc_provider import DISCOVERY, Provider
 from secure_web import SecureWeb, basic, bearer
 
+from sparkd import audit
 from sparkd.config.users import parse
 from sparkd.coordination.api import MasterAddress
 from sparkd.core.ownership import Role
@@ -222,3 +223,71 @@ async def test_failed_download_keeps_the_known_keys(provider: Provider, tmp_path
     await keys.refresh()
     assert [key.key_id for key in keys.keys] == ["first"]
     assert re.search(f"event=oidc_keys_not_updated .*{reason}", caplog.text)
+
+
+ADDRESSES = parse("Kim@x.org::viewer\nolga@x.org::removed\nal@x.org::viewer\nAl@x.org::operator\njo@x.org::viewer\nJo@x.org::removed\n")
+
+
+@pytest.mark.parametrize(
+    ("claim", "name", "expected"),
+    [
+        *((claim, "kim@X.org", "Kim@x.org") for claim in ("email", "preferred_username")),
+        *(("email", name, name) for name in ("al@x.org", "Al@x.org", "jo@x.org")),
+        *(("email", name, None) for name in ("Olga@x.org", "AL@x.org", "Jo@x.org", "JO@x.org")),
+        ("email", "\u212aim@x.org", "oidc:\u212aim@x.org"),
+        ("sub", "kim@x.org", "oidc:kim@x.org"),
+    ],
+)
+def test_addresses_ignore_ascii_case(claim: str, name: str, expected: str | None) -> None:
+    with contextlib.nullcontext() if expected else pytest.raises(BadToken, match=f"claim email is {name}"):
+        assert oidc.select_user(name, ["ops"], ADDRESSES, replace(SETTINGS, name_claim=claim)).name == expected
+
+
+async def test_revoked_address_covers_each_spelling(provider: Provider, tmp_path: Path) -> None:
+    tokens = [header(provider.token(name, groups=["ops"])) for name in ("ada@example.org", "Ada@example.org", "Eve@x.org", "joe@x.org")]
+    async with master(provider, tmp_path) as client:
+        for subject in ("ADA@example.org", "oidc:eve@x.org"):
+            await client.rest("/sparkd/v1/revocations", "POST", headers=basic("otto"), json={"subject": subject})
+        assert [(await client.web("/json/", headers=token)).status for token in tokens] == [403, 403, 403, 200]
+
+
+UNLISTED = {"email": "eve@example.org"}
+PROVIDERS = {
+    "Entra ID": ({}, UNLISTED | {"email_verified": None, "xms_edov": True, "groups": [*(f"{n:036}" for n in range(199)), "ops"]}),
+    "Okta": ({"name_claim": "preferred_username"}, {"email_verified": None, "preferred_username": "Ada@example.org"}),
+    "Keycloak groups": ({"operator_groups": ("/ops",)}, UNLISTED | {"groups": ["/ops"]}),
+    "Keycloak roles": ({"groups_claim": "realm_access.roles"}, UNLISTED | {"realm_access": {"roles": ["ops"]}}),
+    "namespaced claim": ({"groups_claim": "https://example.org/g"}, UNLISTED | {"https://example.org/g": ["ops"]}),
+}
+
+
+@pytest.mark.parametrize("name", PROVIDERS)
+async def test_claims_of_common_providers(provider: Provider, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
+    settings, token = replace(provider.settings(), **PROVIDERS[name][0]), header(provider.token(**PROVIDERS[name][1]))
+    monkeypatch.setattr(provider, "settings", lambda: settings)
+    async with master(provider, tmp_path) as client:
+        assert (await client.web("/json/", headers=token)).status == (await client.rest(KILL_ALL, "POST", headers=token)).status == 200
+
+
+@pytest.mark.parametrize("issuer", ["https://accounts.google.com", "accounts.google.com"])
+def test_both_issuers_of_google(tmp_path: Path, issuer: str) -> None:
+    signer, settings = Provider(tmp_path / "provider"), replace(SETTINGS, issuer="https://accounts.google.com")
+    signer.issuer = issuer
+    assert oidc.verified_claims(signer.token(), signing_keys({"keys": [signer.public_key()]}), settings)["iss"] == issuer
+
+
+async def test_rejected_login_logs_the_claim(provider: Provider, tmp_path: Path, caplog) -> None:
+    cases = {
+        "xms_edov": {"email_verified": None, "xms_edov": False, "preferred_username": "ada@example.org"},
+        "claim email is missing": {"email": None, "preferred_username": "ada@example.org", "sub": "ada@example.org"},
+        "claim aud is 'other'": {"aud": "other"},
+        "claim iss is 'https'": {"iss": "https"},
+        "claim exp is 1": {"exp": 1},
+        "claim groups is missing": UNLISTED,
+        "'/ops'": UNLISTED | {"groups": ["/ops"]},
+    }
+    audit.flush()
+    async with master(provider, tmp_path) as client:
+        for text, claims in cases.items():
+            assert (await client.web("/json/", headers=header(provider.token(**claims)))).status == 403
+            assert re.search(f"action=login .*{text}", caplog.text)

@@ -35,9 +35,8 @@ class Site:
     async def master(self, harness, name, key=KEY):
         settings = self.secure.master("https://127.0.0.1:1")
         recovery = RecoverySettings(state_dir=self.directory / name)
-        return await harness.master(
-            given=replace(settings, port=0, cluster_secret=SECRET, recovery=recovery, rest=replace(settings.rest, token_key=key))
-        )
+        rest = replace(settings.rest, token_key=key, token_keys_file=self.directory / "rest.keys")
+        return await harness.master(given=replace(settings, port=0, cluster_secret=SECRET, recovery=recovery, rest=rest))
 
     async def pair(self, harness):
         leader = await self.master(harness, "a")
@@ -204,6 +203,30 @@ async def test_commands_create_revoke_and_list_a_token(harness, site, tmp_path, 
     assert await site.status(leader, {"Authorization": f"Bearer {created.out.strip()}"}) == 403
     (listed,) = json.loads((await sparkd("revoke", "--list", "--json", *options)).out)["revocations"]
     assert listed["name"] == created.err.split()[-1]
+    leader.settings = replace(leader.settings, separate_users=True)
+    advice = (await sparkd("revoke", "--subject", "ada", *options)).out
+    assert all(text in advice for text in ("generation", "password", "running work")) and "sparkd_rotate" not in advice
+
+
+async def test_installed_revocations_apply_to_running_and_to_new_masters(harness, site, tmp_path):
+    leader, _ = await site.pair(harness)
+    assert await site.status(leader, bearer(jti="1")) == 200
+    (tmp_path / "rest.revoked").write_text(json.dumps([{"kind": "token", "name": "1", "at_ms": 1}]))
+    for master in (leader, await site.master(harness, "new host")):
+        assert [await site.status(master, bearer(jti=name)) for name in "12"] == [403, 200]
+
+
+async def test_passwords_and_tokens_ignore_the_case_of_an_address_unless_two_users_have_it(harness, site):
+    otto = next(line for line in site.secure.users.read_text().split() if line.startswith("otto:"))
+    with site.secure.users.open("a") as file:
+        file.write(f"{otto.replace('otto', 'Kim@x.org', 1)}\nal@x.org::viewer\nAl@x.org::viewer\nolga@x.org::removed\n")
+    leader, _ = await site.pair(harness)
+    session = {"Cookie": (await site.log_in(leader, "kim@x.org", PASSWORDS["otto"])).headers["Set-Cookie"].partition(";")[0]}
+    clients = [session, *(bearer(sub=f"{name}@x.org") for name in ("kim", "al", "Al", "Olga"))]
+    assert [await site.status(leader, client) for client in clients] == [200, 200, 200, 200, 403]
+    for subject in ("KIM@x.org", "al@x.org"):
+        await site.revoke(leader, subject=subject)
+    assert [await site.status(leader, client) for client in clients] == [401, 403, 403, 200, 403]
 
 
 async def test_metrics_token_reads_nothing_else(harness, site):
