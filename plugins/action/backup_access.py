@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import revoked_access
+from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.access import in_backup
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 
 
@@ -11,4 +11,4 @@ class ActionModule(HostAction):
 
     def steps(self) -> None:
         """Read the raw variables. The records contain users' text, which Jinja would evaluate."""
-        self.result["access"] = revoked_access.in_backup(self.task_vars)
+        self.result["access"] = in_backup(self.task_vars)

@@ -9,6 +9,7 @@ from typing import Any, ClassVar
 from ansible.errors import AnsibleActionFail, AnsibleError
 from ansible.parsing.vault import is_encrypted
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.access import for_backup
 from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.file import (
     LIMIT,
     Backup,
@@ -19,7 +20,6 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.file im
     verify,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import printable
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import revoked_access
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.coordination.backup import summary
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
@@ -37,7 +37,7 @@ class ActionModule(DocumentedAction):
         variable = "backup_file" if args["records"] is not None else "backup_verify" if args["verify"] else "restore_from"
         try:
             if args["records"] is not None:
-                saved = revoked_access.for_backup(args["secrets"] or {})
+                saved = for_backup(args["secrets"] or {})
                 return self._save(path, Backup(args["cluster"] or "", args["records"], saved), args["keep"])
             if args["verify"]:
                 found, records = verify(self._read(path))

@@ -17,11 +17,11 @@ from test_preflight_rules import inventory, one
 from ansible_collections.spark_ha.standalone.plugins.action import spark_configuration
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_set
 from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import file as backup_file
+from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.access import for_backup
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client import access, tokens
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
     files_plan,
     job_accounts,
-    revoked_access,
     user_changes,
     user_files,
     web_logins,
@@ -157,7 +157,8 @@ def test_turning_users_on_replaces_the_generated_secrets_and_off_keeps_the_regis
 def test_a_removed_login_stays_removed_without_separate_users() -> None:
     first = deploy(deploy(users={}, shared=None), {"vic": {}, "olga@x.org": {}, "prometheus": {}}, shared=None)
     removed = deploy(first, {"vic": {}}, shared=None)
-    rebuilt = deploy(None, {"vic": {}}, shared=None, logins=revoked_access.for_backup(removed)["logins"])
+    assert "users" not in for_backup(removed)
+    rebuilt = deploy(None, {"vic": {}}, shared=None, logins=for_backup(removed)["logins"])
     for chosen in (removed, deploy(removed, {"vic": {}}, shared=None), deploy(removed), rebuilt):
         assert parse(chosen["users"]).removed == {"olga@x.org"}
     assert not parse(deploy(removed, {"vic": {}, "olga@x.org": {}}, shared=None)["users"]).removed

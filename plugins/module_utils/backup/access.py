@@ -1,0 +1,31 @@
+"""The revocations and the login names in a backup. No I/O."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import file as backup_file
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.revoked_access import login_names, merged
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.coordination import backup as records_file
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import revocations
+
+
+def for_backup(secrets: Mapping[str, str]) -> dict[str, str]:
+    """Return a master's secrets with only the names from its users file. site.yml computes the password hashes from the inventory."""
+    saved = {**secrets, "logins": " ".join(sorted(login_names([secrets])))}
+    return {name: value for name, value in saved.items() if value and name != "users"}
+
+
+def in_backup(variables: Mapping[str, Any]) -> dict[str, str]:
+    """Return the revocations (`revoked`) and the login names (`logins`) in the variables of `-e @BACKUP`. Raises ValueError."""
+    if variables.get("what") != backup_file.WHAT:
+        return {}
+    try:
+        records = records_file.decode(str(variables.get("records")).encode()).records()
+    except records_file.BadBackup as error:
+        raise ValueError(f"The revoked tokens in the backup (-e @FILE) cannot be read: {error}. Use an intact backup.") from None
+    stored = (json.dumps([one.record]) for one in records if one.kind == "meta" and one.id.startswith(revocations.PREFIX))
+    saved = variables.get("secrets", {})
+    return {"revoked": merged(saved.get("revoked", ""), *stored), "logins": " ".join(saved.get("logins", "").split())}
