@@ -9,6 +9,8 @@ all:
     cluster_secure: true
     spark_separate_users: true
     spark_job_limits: true
+    spark_max_queued_drivers_per_user: 1000
+    spark_users_take_turns: true
     spark_shuffle_service: true
     spark_python_packages: ["pandas>=2.2,<3", "pyarrow>=18"]
     lab_volumes: ["{{ ansible_ssh_private_key_file | dirname }}/shared:/srv/shared"]
