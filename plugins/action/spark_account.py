@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import host_state, secure_accounts, spark_security, web_logins
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction, StepFailedError
 
 #: sparkd's worker queries systemd as an unprivileged user, which requires dbus.
 PACKAGES = ("sudo", "procps", "dbus")
@@ -65,10 +63,17 @@ class ActionModule(HostAction):
             self.module("ansible.builtin.group", {"name": wanted.submit_group, "system": True})
         unlisted = secure_accounts.unlisted(output, wanted, str(variables["spark_master_user"]))
         # In this order, an interrupted run leaves no member out of the record.
-        self._change_members("--delete", unlisted.deleted, wanted.submit_group)
+        kept = ""
+        for name in unlisted.deleted:
+            try:
+                self._gpasswd("--delete", name, wanted.submit_group)
+            except StepFailedError:
+                kept += f"listed:{name}\n"
+                Display().warning(f"gpasswd cannot remove {name} from {wanted.submit_group}. Remove the member in your directory service.")
         if unlisted.record is not None:
-            self.put_files([{"path": secure_accounts.RECORD, "content": unlisted.record}])
-        self._change_members("--add", steps.members, wanted.submit_group)
+            self.put_files([{"path": secure_accounts.RECORD, "content": unlisted.record + kept}])
+        for name in steps.members:
+            self._gpasswd("--add", name, wanted.submit_group)
         if unlisted.other:
             Display().warning(
                 f"spark_submit_users does not list these members of {wanted.submit_group}: {', '.join(unlisted.other)}. "
@@ -79,8 +84,7 @@ class ActionModule(HostAction):
                 f"spark_submit_users: {name} has no account on some hosts, and joins {wanted.submit_group} only on the others."
             )
 
-    def _change_members(self, option: str, names: Sequence[str], group: str) -> None:
-        for name in names:
-            self.result["changed"] = True
-            if not self._task.check_mode:
-                self.module("ansible.builtin.command", {"argv": ["gpasswd", option, name, group]})
+    def _gpasswd(self, option: str, name: str, group: str) -> None:
+        if not self._task.check_mode:
+            self.module("ansible.builtin.command", {"argv": ["gpasswd", option, name, group]})
+        self.result["changed"] = True

@@ -568,7 +568,7 @@ def test_only_the_submit_group_can_read_the_secrets_of_a_secure_cluster(rendered
     assert "hidden-key" not in str(entries)
     assert not [path for path, entry in entries.items() if "hidden-" in entry.get("content", "")]
     assert {(entry["group"], entry["mode"]) for entry in entries.values() if "secret_content" in entry} == {("spark-submit", "0640")}
-    assert "usermod -aG spark-submit" in entries[f"{rendered}/secure/conf/spark-env.sh"]["content"]
+    assert "to spark_submit_users" in entries[f"{rendered}/secure/conf/spark-env.sh"]["content"]
     assert "spark-master.service" not in (rendered / "secure.sudoers").read_text()
     subprocess.run(["bash", "-n", rendered / "secure.spark-service.sh"], check=True)
 

@@ -162,6 +162,8 @@ def test_a_removed_login_stays_removed_without_separate_users() -> None:
     for chosen in (removed, deploy(removed, {"vic": {}}, shared=None), deploy(removed), rebuilt):
         assert parse(chosen["users"]).removed == {"olga@x.org"}
     assert not parse(deploy(removed, {"vic": {}, "olga@x.org": {}}, shared=None)["users"]).removed
+    assert not parse(deploy(first, {"vic": {}, "Olga@x.org": {}}, shared=None)["users"]).removed
+    assert parse(deploy(deploy(None, {"a@x": {}, "A@x": {}}, shared=None), {"a@x": {}}, shared=None)["users"]).removed == {"A@x"}
     with pytest.raises(ValueError, match="removed"):
         access.listed_user("Olga@x.org", removed["users"])
 

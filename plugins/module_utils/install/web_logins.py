@@ -159,6 +159,8 @@ def with_removed(text: str, former: set[str]) -> str:
     """Return the text of a users file in which each of the `former` names that it lacks is marked as removed."""
     listed = user_lines.parse(text)
     names = former - {*listed.users, *listed.removed, *BUILT_IN, *TOKEN_SUBJECTS}
+    # A new spelling of an address is the same person. Two spellings that were both listed are two people.
+    names -= {name for name in names if set(listed.spellings(name)) - former}
     return text + "".join(f"{name}{user_lines.REMOVED}\n" for name in sorted(names))
 
 

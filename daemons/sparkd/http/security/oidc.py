@@ -86,7 +86,7 @@ def select_user(name: str, groups: object, users: UserList, settings: OidcSettin
         if users.is_ambiguous(name) and name not in users.spellings(name):
             raise BadToken(f"{cause}, which matches several users except for its case; list the address only once")
     if name in RESERVED or name in users.removed:
-        raise BadToken(f"{cause}, which is a built-in or removed user")
+        raise BadToken(f"{cause}, which is a built-in or removed user; to admit a removed user, list {name} in spark_web_users again")
     if user := users.users.get(name):
         return Identity.of(user, "")
     own = groups if isinstance(groups, list) else [groups]
