@@ -32,7 +32,7 @@ _OPTION_VARIABLES = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")
 #: Matches options that configure class sharing or loading themselves, that read unknown options from a file, or that need another archive.
 _INCOMPATIBLE = re.compile(
     r"-Xshare|SharedSpaces|SharedArchive|ArchiveClasses|-XX:AOT|-Xbootclasspath|java\.system\.class\.loader|--(patch|upgrade|limit)-module"
-    r"|(^|\s)@|OptionsFile=|-XX:Flags=|\+UseZGC|-UseCompressed"
+    r"|(^|\s)@|OptionsFile=|-XX:Flags=|\+UseZGC|-UseCompressed|\+UseCompactObjectHeaders"
 )
 #: From this heap size, Java turns off compressed pointers. It would reject the archive, and would not fall back to the JDK's own archive.
 _LARGE_HEAP = 32 * 1024**3 - 32 * 1024**2

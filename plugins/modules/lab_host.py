@@ -218,8 +218,9 @@ def ensure(module: AnsibleModule, podman: Podman) -> tuple[bool, str]:
         action = "recreate"
     if action == "recreate":
         podman.remove(p["name"])
-    for directory in mounted:
-        directory.mkdir(parents=True, exist_ok=True)  # Podman rejects a mount whose source does not exist.
+    for source in mounted:
+        if not source.exists():
+            source.mkdir(parents=True, exist_ok=True)  # Podman rejects a mount whose source does not exist.
     podman("run", "--detach", *args, "--label", f"{LABEL_SPEC}={spec}", p["image"], "/sbin/init", what=f"starting host {p['name']}")
     return True, reason
 

@@ -79,7 +79,16 @@ def test_the_archive_is_added_before_the_users_options(host: Installation) -> No
 
 
 @pytest.mark.parametrize(
-    "option", ["-Xshare:on", "-XX:SharedArchiveFile=own.jsa", "-Djava.system.class.loader=Own", "@options", "-XX:+UseZGC", "-Xmx32g"]
+    "option",
+    [
+        "-Xshare:on",
+        "-XX:SharedArchiveFile=own.jsa",
+        "-Djava.system.class.loader=Own",
+        "@options",
+        "-XX:+UseZGC",
+        "-XX:+UseCompactObjectHeaders",
+        "-Xmx32g",
+    ],
 )
 def test_an_incompatible_option_turns_the_archive_off(host: Installation, option: str) -> None:
     host.build()

@@ -111,9 +111,9 @@ class Limits:
         write(*self.weight)
 
     def peak_mb(self) -> int:
-        """Return the peak memory, with the file cache. cgroup v2 has this value only since Linux 5.19."""
+        """Return the peak memory, with the file cache, or 0 if it is unknown. cgroup v2 has this value only since Linux 5.19."""
         peak = f"{self.job}/memory.{'peak' if self.v2 else 'max_usage_in_bytes'}"
-        return round(int(read(peak)) / 2**20) if os.path.exists(peak) else self.memory_mb
+        return round(int(read(peak)) / 2**20) if os.path.exists(peak) else 0
 
     def oom(self) -> str:
         """Return "limit" or "host" if the kernel killed a process for lack of memory, and otherwise ""."""

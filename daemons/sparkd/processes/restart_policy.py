@@ -45,7 +45,7 @@ def explained(process: ActiveProcess, exit_: Exit) -> Exit:
     """Return an exit with the explanation of its OOM kill, if there was one."""
     if not exit_.oom:
         return exit_
-    amounts = f"limit {process.report.memory_mb} MiB, peak {exit_.peak_mb} MiB"
+    amounts = f"limit {process.report.memory_mb} MiB" + (f", peak {exit_.peak_mb} MiB" if exit_.peak_mb else "")
     if exit_.oom != "limit":
         message = f"killed because the host ran out of memory, and not for exceeding its own limit ({amounts} with file cache)"
     elif process.description is not None and process.description.kind == "command":

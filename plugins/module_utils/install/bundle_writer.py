@@ -26,7 +26,7 @@ CONTROLLER = (
     "bcrypt>=4.1,<6",
     "cryptography>=45,<50",
     "jinja2>=3.1,<4",
-    "kazoo>=2.11,<3",
+    "kazoo>=2.11,<2.12",
     "paramiko>=3.5,<6",
     "uv>=0.13,<1",
 )

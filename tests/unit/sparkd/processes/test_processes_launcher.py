@@ -250,6 +250,8 @@ def test_an_oom_kill_is_attributed_to_the_limit_or_to_the_host(tmp_path, monkeyp
     limits = real.Limits(64, 1)
     assert limits.oom() == ""
     if version == 2:
+        Path(limits.job, "memory.peak").unlink()
+        assert limits.peak_mb() == 0
         Path(limits.job, "memory.events").write_text(f"oom {notified:d}\noom_kill 1\n")
         Path(limits.job, "memory.peak").write_text(str(peak_mb << 20))
     else:

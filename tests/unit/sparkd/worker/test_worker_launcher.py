@@ -93,6 +93,7 @@ def test_an_oom_kill_names_its_cause(kind, oom, text):
     process = dataclasses.replace(process, description=DriverDescription("python")) if kind == "driver" else process
     final = restart_policy.after(process, restart_policy.explained(process, Exit(0, oom=oom, peak_mb=899)), "")
     assert final.message.startswith("exit code 137") and text in final.message and ("raise" in final.message) == (oom == "limit")
+    assert "peak" not in restart_policy.after(process, restart_policy.explained(process, Exit(0, oom=oom)), "").message
 
 
 async def test_umask_and_ulimit_reach_a_job_up_to_the_hard_limit(launcher, tmp_path):
