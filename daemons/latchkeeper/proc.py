@@ -8,12 +8,12 @@ import re
 import sys
 import time
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 PROC = Path("/proc")
 _ESTABLISHED = 1
-_LISTEN = 10
+LISTEN = 10
 
 
 @dataclass(frozen=True)
@@ -26,6 +26,7 @@ class Stat:
     state: str
     threads: int
     start: int
+    parent: int = field(default=0, compare=False)
 
     @property
     def dead(self) -> bool:
@@ -42,6 +43,7 @@ class Socket:
     remote_ip: str
     remote_port: int
     inode: int
+    uid: int = field(default=0, compare=False)
 
     @property
     def local(self) -> tuple[str, int]:
@@ -59,7 +61,7 @@ def parse_stat(text: str) -> Stat:
     fields = text[text.rindex(")") + 1 :].split()
     if len(fields) < 20:
         raise ValueError("too few fields in stat")
-    return Stat(state=fields[0], threads=int(fields[17]), start=int(fields[19]))
+    return Stat(state=fields[0], threads=int(fields[17]), start=int(fields[19]), parent=int(fields[1]))
 
 
 def _address(text: str) -> str:
@@ -81,10 +83,12 @@ def parse_tcp(text: str, state: int = _ESTABLISHED) -> list[Socket]:
     for line in text.splitlines()[1:]:
         fields = line.split()
         try:
-            (local_ip, local_port), (remote_ip, remote_port) = (field.split(":") for field in fields[1:3])
+            (local_ip, local_port), (remote_ip, remote_port) = (end.split(":") for end in fields[1:3])
             if int(fields[3], 16) != state:
                 continue
-            sockets.append(Socket(_address(local_ip), int(local_port, 16), _address(remote_ip), int(remote_port, 16), int(fields[9])))
+            sockets.append(
+                Socket(_address(local_ip), int(local_port, 16), _address(remote_ip), int(remote_port, 16), int(fields[9]), int(fields[7]))
+            )
         except (ValueError, IndexError):
             continue
     return sockets
@@ -124,7 +128,7 @@ def sockets_of(pid: int, remote_ports: Iterable[int], root: Path = PROC) -> list
 
 def listens_on(pid: int, root: Path = PROC) -> set[str]:
     """Return the addresses that a process listens on, including 0.0.0.0 and ::. Raises OSError if /proc/PID/fd is unreadable."""
-    return {socket.local_ip for socket in _sockets(pid, _LISTEN, root)}
+    return {socket.local_ip for socket in _sockets(pid, LISTEN, root)}
 
 
 def _links(folder: Path) -> list[str]:

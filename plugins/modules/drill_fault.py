@@ -143,6 +143,7 @@ from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import rollback
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.commands import quietly, run
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host.faults import NOT_HERE
@@ -161,11 +162,11 @@ def runners(script: Path) -> dict[int, str]:
     The argument is "after" if the process is only sleeping until the rollback is due. Any other value means that the rollback has begun.
     """
     found = {}
-    for path in Path("/proc").glob("[0-9]*/cmdline"):
+    for process in procfs.processes():
+        words = procfs.read(process / "cmdline", 4096).decode("utf-8", "replace").split("\0")
         try:
-            words = path.read_bytes()[:4096].decode("utf-8", "replace").split("\0")
-            if words[:2] == ["/bin/sh", str(script)] and path.stat().st_uid == os.geteuid():
-                found[int(path.parent.name)] = words[2]
+            if words[:2] == ["/bin/sh", str(script)] and process.stat().st_uid == os.geteuid():
+                found[int(process.name)] = words[2]
         except OSError:
             continue  # The process has exited.
     return found

@@ -25,6 +25,7 @@ from ansible.module_utils.facts.system.platform import PlatformFactCollector
 from ansible.module_utils.facts.system.service_mgr import ServiceMgrFactCollector
 from ansible.module_utils.facts.system.ssh_pub_keys import SshPubKeyFactCollector
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settings import JAR
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import users
 from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import pages
@@ -154,7 +155,6 @@ facts:
   type: dict
 """
 
-LISTEN = "0A"
 RESOLVE_SECONDS = 5.0
 ASK_SECONDS = 4.0
 #: The order matters, because the package and service managers are derived from the distribution.
@@ -171,16 +171,9 @@ COLLECTORS = (
 def listening(wanted: set[int], proc: Path = Path("/proc")) -> dict[int, dict[str, int]]:
     """Return the sockets that listen on the wanted ports: {port: {inode: uid}}."""
     found: dict[int, dict[str, int]] = {}
-    for name in ("tcp", "tcp6"):
-        try:
-            lines = (proc / "net" / name).read_text().splitlines()[1:]
-        except OSError:
-            continue
-        for line in lines:
-            fields = line.split()
-            port = int(fields[1].rpartition(":")[2], 16)
-            if fields[3] == LISTEN and port in wanted:
-                found.setdefault(port, {})[fields[9]] = int(fields[7])
+    for entry in procfs.listening(proc):
+        if entry.local_port in wanted:
+            found.setdefault(entry.local_port, {})[str(entry.inode)] = entry.uid
     return found
 
 
@@ -193,9 +186,8 @@ def target(link: Path) -> str:
 
 
 def unit_of(process: Path) -> str:
-    """Return the systemd service of a process, or an empty string if it has none. Raises OSError if the process has exited."""
-    units = re.findall(r"([A-Za-z0-9@._\\-]+\.service)", (process / "cgroup").read_text())
-    return units[-1] if units else ""
+    """Return the systemd service of a process, or an empty string if it has none."""
+    return "".join(procfs.services(process)[-1:])
 
 
 def holders(inodes: set[str], proc: Path = Path("/proc")) -> dict[str, dict[str, Any]]:
@@ -205,13 +197,11 @@ def holders(inodes: set[str], proc: Path = Path("/proc")) -> dict[str, dict[str,
     """
     result: dict[str, dict[str, Any]] = {}
     wanted = {f"socket:[{inode}]": inode for inode in inodes}
-    for process in proc.iterdir() if inodes else ():
-        if not process.name.isdigit():
-            continue
+    for process in procfs.processes(proc) if inodes else ():
         try:
             hit = [wanted[link] for link in map(target, (process / "fd").iterdir()) if link in wanted]
             if hit:
-                who = {"pid": int(process.name), "name": (process / "comm").read_text().strip(), "unit": unit_of(process)}
+                who = {"pid": int(process.name), "name": procfs.name(process), "unit": unit_of(process)}
                 result.update(dict.fromkeys(hit, who))
         except OSError:
             continue  # The process has exited, or access is denied.
@@ -224,9 +214,9 @@ def units_of(uid: int, proc: Path = Path("/proc")) -> list[str]:
     If the process that holds a socket is hidden, these services are the candidates for the socket's owner.
     """
     found = set()
-    for process in proc.iterdir():
+    for process in procfs.processes(proc):
         try:
-            if process.name.isdigit() and process.stat().st_uid == uid:
+            if process.stat().st_uid == uid:
                 found.add(unit_of(process))
         except OSError:
             continue

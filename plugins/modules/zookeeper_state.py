@@ -18,7 +18,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper.fourletter import tls_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import addresses_of, moved
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import is_outdated
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import parse_servers
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import MAX_ID, MIN_ID, parse_servers, stored_id
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security_probe import certificates
 
 DOCUMENTATION = r"""
@@ -141,11 +141,12 @@ def kept_id(data_dir: Path) -> int:
     text = read(path).strip()
     if not text:
         return 0
-    if not text.isascii() or not text.isdigit() or not 1 <= int(text) <= 255:
+    number = stored_id(text)
+    if number is None:
         raise StateError(
-            f"{path} contains '{text[:40]}', which is not a server id (1 to 255). Replace it with this host's id from zoo.cfg."
+            f"{path} contains '{text[:40]}', which is not a server id ({MIN_ID} to {MAX_ID}). Replace it with this host's id from zoo.cfg."
         )
-    return int(text)
+    return number
 
 
 def has_data(data_dir: Path) -> bool:

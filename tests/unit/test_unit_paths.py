@@ -77,3 +77,8 @@ def test_the_roles_pass_every_variable_that_is_read(daemons: str) -> None:
     for service in ("zookeeper", "latchkeeper", "master", "worker", "shuffle", "history"):
         uses(Recording(MASTER, spark_daemons=daemons), service)
     assert read <= set(yaml.safe_load((ROOT / "roles/cluster/vars/main/units.yml").read_text())["cluster_unit_variables"])
+
+
+def test_an_application_service_can_write_to_the_warehouse_and_the_event_logs() -> None:
+    variables = {"spark_history_dir": "/mnt/events", "spark_warehouse_dir": "/mnt/warehouse"}
+    assert set(variables.values()) <= set(unit_paths.sandbox(variables, "connect")["writable"])

@@ -13,6 +13,7 @@ from pathlib import PurePosixPath
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import shell_assignments
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import option_words
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.quoting import mount_unit
@@ -40,7 +41,6 @@ _READ = re.compile(r"(?i).*(file|location|keystore|truststore|keytab|\.conf|\.co
 _LOG_OPTION = re.compile(r'-Xloggc:(/.+)|-Xlog:[^:]*:(?:file=)?"?(/[^:"]+).*')
 _DUMP_OPTION = re.compile(r"-XX:(?:HeapDumpPath|ErrorFile)=(/.+)")
 _AGENT_OPTION = re.compile(r"-(?:javaagent|agentpath):(/[^=]+)(?:=[^/]*(/.+))?.*")
-_ASSIGNMENT = re.compile(r"\s*(?:export\s+)?(\w+)=(.*)")
 
 
 @dataclass(frozen=True)
@@ -205,10 +205,14 @@ def _spark(variables: Variables, service: str) -> Iterator[Use]:
         yield from _in_options(f"{source}, SPARK_{service.upper()}_OPTS", options, jvm=not sparkd)
     if service == "master" and (recovery := recovery_directory(variables)):
         yield recovery
-    if service in ("worker", "shuffle"):
+    is_application = service in catalogue.SERVICES and catalogue.SERVICES[service].application
+    if service in ("worker", "shuffle") or is_application:
         yield from _of(variables, "spark_local_dir", write=True, managed=True, scratch=True)
         yield from _in_environment(variables, "SPARK_LOCAL_DIRS", write=True)
     if service == "worker":
+        yield from _of(variables, "spark_work_dir", write=True, managed=True)
+        yield from _in_environment(variables, "SPARK_WORKER_DIR", write=True)
+    if service == "worker" or is_application:
         yield from _applications(variables)
     if service in catalogue.SERVICES:
         yield from _of(variables, *catalogue.SERVICES[service].data, write=True, managed=True, lasting=True)
@@ -218,9 +222,7 @@ def _spark(variables: Variables, service: str) -> Iterator[Use]:
 
 
 def _applications(variables: Variables) -> Iterator[Use]:
-    """Yield the paths of the drivers and executors that run in a worker's unit."""
-    yield from _of(variables, "spark_work_dir", write=True, managed=True)
-    yield from _in_environment(variables, "SPARK_WORKER_DIR", write=True)
+    """Yield the paths that drivers and executors write to."""
     # These paths are optional, because a worker must keep working during an outage of a file system that only some applications use.
     yield from _of(variables, "spark_user_home", write=True, managed=True, optional=True)
     yield Use("spark_history_dir", _local(variables.get("spark_history_dir")), write=True, optional=True)
@@ -260,11 +262,8 @@ def _environment(variables: Variables, name: str) -> Iterator[tuple[str, str]]:
     given = as_dict(variables.get("spark_environment")) or {}
     if given.get(name) is not None:
         yield "spark_environment", text(given[name], name)
-    lines = variables.get("spark_environment_lines") or []
-    for line in lines.splitlines() if isinstance(lines, str) else lines if isinstance(lines, list) else ():
-        match = _ASSIGNMENT.match(line) if isinstance(line, str) else None
-        if match and match[1] == name and not re.search(r"[$`]", match[2]):
-            yield "spark_environment_lines", "".join(_words(match[2])[:1])
+    for line in shell_assignments.lines_of(variables.get("spark_environment_lines")):
+        yield from (("spark_environment_lines", value) for found, value in shell_assignments.leading(line) if found == name and value)
 
 
 def _in_environment(variables: Variables, *names: str, write: bool = False) -> Iterator[Use]:

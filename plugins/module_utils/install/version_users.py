@@ -13,10 +13,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import daemon_kind
 
-#: The maximum number of bytes read from a process's arguments, and again from its environment.
-TEXT_LIMIT = 4 * 1024 * 1024
 _APPLICATION = re.compile(rb"\0--app-id\0([\w.-]+)\0")
 
 
@@ -78,12 +77,12 @@ def users(root: str, prefix: str, link: str = "", proc: Path = Path("/proc")) ->
 
 def _processes(proc: Path) -> Iterator[tuple[int, bytes, bytes]]:
     """Yield the pid, arguments and environment of every process except this one and kernel threads."""
-    for process in sorted(proc.iterdir(), key=lambda path: path.name):
-        if not process.name.isdigit() or int(process.name) == os.getpid():
+    for process in procfs.processes(proc):
+        if int(process.name) == os.getpid():
             continue
         try:
             with (process / "cmdline").open("rb") as arguments, (process / "environ").open("rb") as environment:
-                found = (int(process.name), arguments.read(TEXT_LIMIT), environment.read(TEXT_LIMIT))
+                found = (int(process.name), arguments.read(procfs.TEXT_LIMIT), environment.read(procfs.TEXT_LIMIT))
         except OSError:
             continue  # The process has exited, or access is denied.
         if found[1]:

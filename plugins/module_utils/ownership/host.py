@@ -12,6 +12,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
+
 #: Longer files are truncated, because only configuration files and scripts are of interest.
 READ_LIMIT = 1 << 20
 NETWORK_FILE_SYSTEMS = ("nfs", "cifs", "smb", "ceph", "fuse.", "glusterfs", "lustre", "gpfs", "gfs2", "ocfs2", "beegfs", "virtiofs", "9p")
@@ -104,13 +106,13 @@ class Host:
         """
         found: dict[str, str] = {}
         prefixes = {path: (f"{path}/", f"{self.real(path)}/") for path in paths}
-        for process in self.entries("/proc", "[0-9]*") if paths else ():
-            if set(re.findall(r"[^/\n]+\.service", self.text(f"{process}/cgroup"))) & set(except_units):
+        for process in procfs.processes(self.at("/proc")) if paths else ():
+            if set(procfs.services(process)) & set(except_units):
                 continue
-            name = self.text(f"{process}/comm").strip()
-            used = [self.link(descriptor) for descriptor in self.entries(f"{process}/fd")]
-            used += re.split(r"[\0:=]", self.text(f"{process}/cmdline")) if name == "java" else []
+            name = procfs.name(process)
+            used = [self.link(descriptor) for descriptor in self.entries(f"/proc/{process.name}/fd")]
+            used += re.split(r"[\0:=]", os.fsdecode(procfs.read(process / "cmdline"))) if name == "java" else []
             for path, prefix in prefixes.items():
                 if any(f"{item}/".startswith(prefix) for item in used):
-                    found.setdefault(path, f"{name} (pid {Path(process).name})")
+                    found.setdefault(path, f"{name} (pid {process.name})")
         return found

@@ -5,11 +5,10 @@
 
 from __future__ import annotations
 
-import posixpath
-import re
 import time
 from collections.abc import Collection
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
 
 #: Seconds that the processes get to exit. An init script may return as soon as it has sent a signal.
@@ -31,16 +30,10 @@ def problem(host: Host, units: Collection[str], paths: Collection[str] = ()) -> 
 
 def _of_units(host: Host, units: Collection[str]) -> list[str]:
     """Describe the processes of systemd units. A container's unit of the same name does not count, because it is nested more deeply."""
-    root = re.sub(r"/(init\.scope)?$", "", _cgroup(host, "/proc/1"))
+    root = procfs.root_cgroup(host.at("/proc"))
     found = []
-    for process in host.entries("/proc", "[0-9]*") if units else ():
-        unit = next((part for part in _cgroup(host, process).removeprefix(root).split("/") if part and not part.endswith(".slice")), "")
-        if unit in units and "\nState:\tZ" not in host.text(f"{process}/status"):
-            found.append(f"{host.text(f'{process}/comm').strip()} (pid {posixpath.basename(process)}) of {unit}")
+    for process in procfs.processes(host.at("/proc")) if units else ():
+        unit = next((part for part in procfs.cgroup(process).removeprefix(root).split("/") if part and not part.endswith(".slice")), "")
+        if unit in units and b"\nState:\tZ" not in procfs.read(process / "status"):
+            found.append(f"{procfs.name(process)} (pid {process.name}) of {unit}")
     return found
-
-
-def _cgroup(host: Host, process: str) -> str:
-    """Return a process's path in systemd's cgroup hierarchy. With cgroup v1, that hierarchy's line comes before the line of v2."""
-    found = re.search(r"(?m)^(?:\d+:name=systemd|0:):(.*)$", host.text(f"{process}/cgroup"))
-    return found[1] if found else ""

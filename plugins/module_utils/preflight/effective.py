@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import contextlib
 import re
-import shlex
 from collections.abc import Iterator, Mapping
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import shell_assignments
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.owned import Entry, environment_lines, mapping
@@ -28,8 +28,6 @@ SERVICES = {
     "applications": (None, ("spark_defaults",)),
 }
 
-#: Matches a shell comment, or an assignment as name, "+" and quoted value.
-_STATEMENT = re.compile(r"""(?<![^\s;&|(])(?:#.*|([A-Za-z_]\w*)(\+?)=((?:"(?:\\.|[^"\\])*"|'[^']*'|\$\{[^}"']*\}|\\.|[^\s;&|"'\\])*))""")
 #: Matches $NAME, ${NAME}, ${NAME:-text} and ${NAME:+text}.
 _REFERENCE = re.compile(r"\$(\w+)|\$\{(\w+)(?::?([-+])((?:\$\{\w+\}|[^}])*))?\}")
 
@@ -54,10 +52,9 @@ def _environment(inventory: Inventory, host: str) -> dict[str, Entry]:
     """Return the environment after spark-env.sh. No command is run, so every assignment counts, even in a branch of a condition."""
     values = written(mapping(inventory, host, "spark_environment"))
     sources = dict.fromkeys(values, "spark_environment")
-    for name, append, word in _STATEMENT.findall("\n".join(environment_lines(inventory, host)).replace("\\\n", "")):
-        if name:
-            values[name] = (values.get(name, "") if append else "") + _expand(" ".join(shlex.split(word)), values)
-            sources[name] = "spark_environment_lines"
+    for name, appends, value in shell_assignments.possible(environment_lines(inventory, host)):
+        values[name] = (values.get(name, "") if appends else "") + _expand(value, values)
+        sources[name] = "spark_environment_lines"
     return {name: Entry(name, value, sources[name]) for name, value in values.items()}
 
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import hashlib
 import os
-import re
 import stat
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import LAUNCHER_UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.launcher import SCRIPT
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import text_or_empty
@@ -28,8 +28,8 @@ def _controllers(root: Path) -> list[str]:
     cgroups = root / "sys/fs/cgroup"
     if (cgroups / "cgroup.controllers").exists():
         return (cgroups / "cgroup.controllers").read_text().split() if os.access(cgroups, os.W_OK) else []
-    own = re.search(r"(?m):name=systemd:(.*?)(/init\.scope)?$", (root / "proc/1/cgroup").read_text())
-    return [name for name in ("memory", "cpu") if own and os.access(f"{cgroups}/{name}{own[1]}", os.W_OK)]
+    own = procfs.root_cgroup(root / "proc")
+    return [name for name in ("memory", "cpu") if os.access(f"{cgroups}/{name}{own}", os.W_OK)]
 
 
 def _outdated(install_root: Path, running: Iterable[str], root: Path) -> list[str]:

@@ -10,6 +10,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue impo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import MACHINES, PYTHONS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import changes_id, duplicate_ids, stored_id
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import forget_host_key
 
 #: Default minimum memory of a host in MiB.
@@ -288,11 +289,11 @@ def _programs(host: str, need: Mapping[str, Any], facts: Mapping[str, Any]) -> I
 
 def _ids(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:
     """Find ZooKeeper server ids that differ from the stored id, or that two hosts share."""
-    kept = {host: as_int(result["facts"]["myid"]) for host, result in measured.items() if "facts" in result and result["facts"]["myid"]}
-    ids: dict[int, list[str]] = {}
+    kept = {host: stored_id(result["facts"]["myid"] or "") for host, result in measured.items() if "facts" in result}
+    ids: dict[str, int] = {}
     for host, need in needs.items():
         asked, has = need.get("myid") or 0, kept.get(host)
-        if asked and has and asked != has:
+        if changes_id(asked, has):
             yield Problem(
                 (host,),
                 "zookeeper_myid",
@@ -302,9 +303,9 @@ def _ids(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping[
             )
         final = asked or has
         if final and need.get("myid_file"):
-            ids.setdefault(final, []).append(host)
-    for number, hosts in ids.items():
-        if len(hosts) > 1 and not all(needs[host].get("myid") for host in hosts):
+            ids[host] = final
+    for number, hosts in duplicate_ids(ids).items():
+        if not all(needs[host].get("myid") for host in hosts):
             yield Problem(
                 tuple(hosts),
                 "zookeeper_myid",

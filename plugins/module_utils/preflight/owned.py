@@ -6,11 +6,11 @@ Users often copy such settings from the spark-env.sh and spark-defaults.conf of 
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import shell_assignments
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import keys_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text, written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import is_secret
@@ -47,7 +47,6 @@ ONE_HOST = ("SPARK_LOCAL_IP", "SPARK_LOCAL_HOSTNAME")
 READ_ONLY = ("BASHOPTS", "BASH_VERSINFO", "EUID", "PPID", "SHELLOPTS", "UID")
 
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
-_ASSIGNMENT = re.compile(r"\s*(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)=(.*)")
 #: Matches shell expansions: command substitutions and variable references.
 _SHELL = re.compile(r"\$\(|`.+`|\$\{?[A-Z_]{2,}\b")
 
@@ -59,6 +58,8 @@ class Entry:
     name: str
     value: str | None
     source: str
+    #: A conflict is only a warning. Released versions accept any assignment that does not start its line.
+    tolerated: bool = False
 
 
 def mapping(inventory: Inventory, host: str, variable: str) -> Mapping[str, Any]:
@@ -69,27 +70,17 @@ def mapping(inventory: Inventory, host: str, variable: str) -> Mapping[str, Any]
 
 def environment_lines(inventory: Inventory, host: str) -> list[str]:
     """Return a host's spark_environment_lines, which may be a list or a block of text."""
-    lines = inventory.get(host, "spark_environment_lines")
-    return lines.splitlines() if isinstance(lines, str) else [str(line) for line in lines] if isinstance(lines, list) else []
+    return shell_assignments.lines_of(inventory.get(host, "spark_environment_lines"))
 
 
 def environment(inventory: Inventory, host: str) -> list[Entry]:
     """Return the settings in a host's spark_environment and spark_environment_lines."""
     found = [Entry(name, value, "spark_environment") for name, value in written(mapping(inventory, host, "spark_environment")).items()]
     for line in environment_lines(inventory, host):
-        match = _ASSIGNMENT.match(line)
-        if match:
-            found.append(Entry(match[1], _word(match[2]), "spark_environment_lines"))
+        start = line.lstrip().removeprefix("export").lstrip()
+        for name, value in shell_assignments.leading(line):
+            found.append(Entry(name, value, "spark_environment_lines", tolerated=not start.startswith(f"{name}=")))
     return found
-
-
-def _word(rest: str) -> str | None:
-    """Return the literal value of a shell assignment, or None if it contains an expansion or continues on the next line."""
-    try:
-        words = shlex.split(rest, comments=True)
-    except ValueError:
-        return None
-    return None if "$" in rest or "`" in rest else "".join(words[:1])
 
 
 def java_options(inventory: Inventory, host: str, roles: tuple[str, ...]) -> list[Entry]:
@@ -103,7 +94,7 @@ def java_options(inventory: Inventory, host: str, roles: tuple[str, ...]) -> lis
             except ValueError:
                 continue
             pairs = [word[2:].partition("=") for word in words if word.startswith("-D")]
-            found += [Entry(name, value, f"{entry.source}, {entry.name}") for name, _, value in pairs]
+            found += [Entry(name, value, f"{entry.source}, {entry.name}", entry.tolerated) for name, _, value in pairs]
     return found
 
 
@@ -136,7 +127,7 @@ def check(inventory: Inventory) -> list[Problem]:
 
 
 def _check_entry(inventory: Inventory, entry: Entry, hosts: list[str]) -> Iterator[Problem]:
-    for warning, trouble in ((False, _error(inventory, entry, hosts)), (True, _warning(inventory, entry, hosts))):
+    for warning, trouble in ((entry.tolerated, _error(inventory, entry, hosts)), (True, _warning(inventory, entry, hosts))):
         if trouble:
             value = "" if entry.value is None or "$" in entry.value else show(entry.name, entry.value)
             yield Problem(tuple(hosts), f"{entry.source}, {entry.name}", value, *trouble, warning=warning)

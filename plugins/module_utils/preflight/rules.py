@@ -41,6 +41,13 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
     show,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.values import check_values
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import (
+    MAX_ID,
+    MIN_ID,
+    duplicate_ids,
+    free_id,
+    is_id,
+)
 
 #: Group names that other tools use, and their equivalents here.
 OTHER_NAMES = {
@@ -325,30 +332,20 @@ def _nodes(inventory: Inventory) -> Iterator[Problem]:
 
 
 def _myids(inventory: Inventory) -> Iterator[Problem]:
-    """Check that explicit server ids are unique and between 1 and 255."""
-    taken: dict[int, list[str]] = {}
-    for host in inventory.ensemble():
-        value = inventory.get(host, "zookeeper_myid")
-        number = as_int(value)
-        if value in (None, "") or number == 0:
-            continue  # No id is set, so the role keeps the existing id or assigns a new one.
-        if number is None:
-            continue  # The type validation in values.py reports a value that is not a number.
-        if not 1 <= number <= 255:
-            yield Problem(
-                (host,), "zookeeper_myid", str(value), "A server id must be between 1 and 255.", "choose an unused id in that range."
-            )
-        taken.setdefault(number, []).append(host)
-    for number, hosts in taken.items():
-        if len(hosts) > 1:
-            free = next(candidate for candidate in range(1, 256) if candidate not in taken)
-            yield Problem(
-                tuple(hosts),
-                "zookeeper_myid",
-                str(number),
-                f"{name_list(hosts)} have the same server id, but ZooKeeper requires unique ids.",
-                f"give each host of the group zookeeper its own zookeeper_myid; {free} is free.",
-            )
+    """Check that explicit server ids are unique and in range. values.py reports a value that is not a number."""
+    ids = {host: number for host in inventory.ensemble() if (number := as_int(inventory.get(host, "zookeeper_myid")))}
+    for host, number in ids.items():
+        if not is_id(number):
+            problem = f"A server id must be between {MIN_ID} and {MAX_ID}."
+            yield Problem((host,), "zookeeper_myid", str(number), problem, "choose an unused id in that range.")
+    for number, hosts in duplicate_ids(ids).items():
+        yield Problem(
+            tuple(hosts),
+            "zookeeper_myid",
+            str(number),
+            f"{name_list(hosts)} have the same server id, but ZooKeeper requires unique ids.",
+            f"give each host of the group zookeeper its own zookeeper_myid; {free_id(ids.values())} is free.",
+        )
 
 
 def _sessions(inventory: Inventory) -> Iterator[Problem]:

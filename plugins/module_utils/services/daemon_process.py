@@ -7,12 +7,9 @@ import socket
 from collections.abc import Collection
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper.proc import listens_on, parse_tcp
+from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs, untrusted_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper.proc import listens_on
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind, loopback_reason, moved_reason
-
-#: The state of a listening socket in /proc/net/tcp.
-LISTEN = 0x0A
 
 
 def command_line(pid: int) -> list[bytes]:
@@ -34,10 +31,8 @@ def addresses_of(name: str) -> set[str]:
 def listeners() -> dict[int, set[str]]:
     """Return the addresses of each listening TCP port of this host."""
     found: dict[int, set[str]] = {}
-    for table in ("tcp", "tcp6"):
-        with contextlib.suppress(OSError):
-            for entry in parse_tcp(Path("/proc/net", table).read_text(encoding="ascii"), LISTEN):
-                found.setdefault(entry.local_port, set()).add(entry.local_ip)
+    for entry in procfs.listening():
+        found.setdefault(entry.local_port, set()).add(entry.local_ip)
     return found
 
 

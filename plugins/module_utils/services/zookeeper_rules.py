@@ -39,6 +39,29 @@ def name_list(names: Iterable[str]) -> str:
     return f"{', '.join(first)} and {last}" if first else last
 
 
+def is_id(number: int) -> bool:
+    """Return whether a number is a valid server id."""
+    return MIN_ID <= number <= MAX_ID
+
+
+def stored_id(text: str) -> int | None:
+    """Return the server id in the text of a myid file, or None if the text is not a valid id."""
+    return int(text) if re.fullmatch(r"0*[0-9]{1,3}", text.strip()) and is_id(int(text)) else None
+
+
+def changes_id(wanted: int | None, stored: int | None) -> bool:
+    """Return whether zookeeper_myid contradicts the id in the host's myid file."""
+    return bool(wanted and stored and wanted != stored)
+
+
+def duplicate_ids(ids: Mapping[str, int]) -> dict[int, list[str]]:
+    """Return the hosts of each server id that several hosts have."""
+    owners: dict[int, list[str]] = {}
+    for host, number in ids.items():
+        owners.setdefault(number, []).append(host)
+    return {number: hosts for number, hosts in owners.items() if len(hosts) > 1}
+
+
 def assign_ids(
     members: Sequence[str],
     explicit: Mapping[str, int] | None = None,
@@ -59,9 +82,9 @@ def assign_ids(
     ids: dict[str, int] = {}
     for host in members:
         wanted, kept = explicit.get(host), persisted.get(host)
-        if wanted is not None and not MIN_ID <= wanted <= MAX_ID:
+        if wanted is not None and not is_id(wanted):
             raise RuleError(f"zookeeper_myid={wanted} of {host}: a server id must be between {MIN_ID} and {MAX_ID}.")
-        if wanted is not None and kept is not None and wanted != kept:
+        if changes_id(wanted, kept):
             raise RuleError(
                 f"zookeeper_myid={wanted} of {host} differs from the id {kept} in its myid file. If the id changed, the server's votes "
                 f"would count twice. Set zookeeper_myid: {kept}, or remove the variable to keep the stored id."
@@ -69,16 +92,12 @@ def assign_ids(
         number = kept if kept is not None else wanted if wanted is not None else known.get(host)
         if number is not None:
             ids[host] = number
-    owners: dict[int, list[str]] = {}
-    for host, number in ids.items():
-        owners.setdefault(number, []).append(host)
-    for number, hosts in owners.items():
-        if len(hosts) > 1:
-            free = _free({*ids.values(), *known.values()})
-            raise RuleError(
-                f"zookeeper_myid: {name_list(hosts)} have the same server id {number} (from the inventory or myid). Give the host that "
-                f"joined last another id (zookeeper_myid: {free} is free), and remove its myid file and data."
-            )
+    for number, hosts in duplicate_ids(ids).items():
+        free = free_id({*ids.values(), *known.values()})
+        raise RuleError(
+            f"zookeeper_myid: {name_list(hosts)} have the same server id {number} (from the inventory or myid). Give the host that "
+            f"joined last another id (zookeeper_myid: {free} is free), and remove its myid file and data."
+        )
     lost = [host for host in members if host not in ids and host in set(unseen)]
     if lost:
         raise RuleError(
@@ -88,12 +107,13 @@ def assign_ids(
     taken = {*ids.values(), *known.values()}
     for host in members:
         if host not in ids:
-            ids[host] = _free(taken)
+            ids[host] = free_id(taken)
             taken.add(ids[host])
     return {host: ids[host] for host in members}
 
 
-def _free(taken: Iterable[int]) -> int:
+def free_id(taken: Iterable[int]) -> int:
+    """Return the lowest unused server id. Raises RuleError if there is none."""
     used = set(taken)
     for number in range(MIN_ID, MAX_ID + 1):
         if number not in used:

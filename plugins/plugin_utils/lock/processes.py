@@ -15,6 +15,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
+from ...module_utils.latchkeeper.proc import read_stat
 from ...module_utils.lock.rules import Holder, Relation
 
 POLL_S = 0.2
@@ -47,8 +48,8 @@ def inspect(pid: int) -> Process | None:
     """Return a process, or None if it does not exist or is hidden from this user."""
     try:
         if HAS_PROC:
-            values = Path(f"/proc/{pid}/stat").read_text(errors="replace").rpartition(")")[2].split()
-            return Process(int(values[1]), values[19], values[0] == "Z")
+            stat = read_stat(pid)
+            return Process(stat.parent, str(stat.start), stat.state == "Z") if stat else None
         command = ["ps", "-o", "stat=", "-o", "ppid=", "-o", "lstart=", "-p", str(pid)]
         values = subprocess.check_output(command, text=True, env={**os.environ, "LC_ALL": "C", "TZ": "UTC"}).split()
         return Process(int(values[1]), " ".join(values[2:]), values[0].startswith("Z"))
