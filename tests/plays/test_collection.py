@@ -123,8 +123,7 @@ def test_release_archive_contains_the_product_and_no_private_files(checkout: Pat
     with tarfile.open(archive) as file:
         names = {member.name for member in file if not member.isdir()}
     assert not names & {*UNTRACKED, *COMMITTED}
-    readmes = {f"roles/{role.name}/README.md" for role in (checkout / "roles").iterdir()}
-    assert names - set(tracked) == {"MANIFEST.json", "FILES.json", *readmes}
+    assert names - set(tracked) == {"MANIFEST.json", "FILES.json"}
     wanted = {name for name in tracked if name.startswith(tuple(f"{top}/" for top in PRODUCT)) and Path(name).name != "collections"}
     assert wanted <= names
 

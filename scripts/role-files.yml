@@ -1,0 +1,257 @@
+---
+# The files that each role installs on the hosts. scripts/generate writes them into the role READMEs, and tests/unit/test_role_files.py
+# compares them with the code. An entry of `from` is PATH or PATH:NAME, where NAME is a function or a variable.
+
+python:
+  - paths: [/opt/spark-ha/python3]
+    note: "A link to the selected Python."
+    task: main.yml
+    from: [plugins/action/python_runtime.py]
+
+java:
+  - paths: [/opt/spark-ha/java]
+    note: "A link to the selected Java."
+    task: main.yml
+    from: [plugins/action/java_runtime.py]
+
+names:
+  - paths: [/etc/hosts]
+    task: main.yml
+    from: [plugins/modules/etc_hosts.py]
+  - paths: [/etc/systemd/system/spark-ha-names.service, /opt/spark-ha/names.json, /opt/spark-ha/restore-names.py]
+    task: main.yml
+    from: [plugins/module_utils/topology/boot_files.py:contents]
+
+spark:
+  - paths: [/etc/spark/spark-env.sh]
+    note: "Sets `SPARK_DAEMON_JAVA_OPTS`, with the recovery settings, from `daemon_properties`."
+    task: configure.yml
+    from:
+      - templates/spark-env.sh.j2
+      - plugins/module_utils/install/spark_config.py:daemon_properties
+      - plugins/module_utils/install/spark_config.py:environment_sections
+  - paths: [/etc/spark/spark-env-secrets.sh, /etc/spark/daemon-secrets.opts]
+    task: configure.yml
+    from: [plugins/module_utils/install/spark_files.py:_daemon_files]
+  - paths: [/etc/spark/spark-defaults.conf]
+    task: configure.yml
+    from: [templates/spark-defaults.conf.j2, plugins/module_utils/install/spark_config.py:application_defaults]
+  - paths: [/etc/spark/workers, /etc/spark/slaves]
+    task: configure.yml
+    from: [templates/workers.j2]
+  - paths: [/etc/spark/log4j2.properties, /etc/spark/log4j2-daemon.properties]
+    task: configure.yml
+    from: [templates/log4j2.properties.j2, templates/log4j2-daemon.properties.j2]
+  - paths: [/etc/spark/NAME, /etc/spark/.extra-files, /etc/spark/without-secrets/]
+    note: "The files of `spark_conf_files`, their list, and copies without secrets."
+    task: configure.yml
+    from: [plugins/module_utils/install/spark_files.py:_configuration_files]
+  - paths: [/etc/spark/operator.token]
+    task: configure.yml
+    from: [plugins/module_utils/install/spark_files.py:_operator_token]
+  - paths: [/etc/spark/users/, /var/lib/spark-users/]
+    task: configure.yml
+    from: [plugins/module_utils/install/user_files.py:arguments, plugins/modules/spark_users.py]
+  - paths: [/etc/spark/.DAEMON-defaults]
+    task: configure.yml
+    from: [plugins/module_utils/install/daemon_defaults.py:digest_files]
+  - paths: [/etc/spark/connectors.lock]
+    task: configure.yml
+    from: [plugins/module_utils/install/connectors.py:lock_text]
+  - paths: [/etc/profile.d/spark-ha.sh]
+    task: configure.yml
+    from: [templates/profile.sh.j2, plugins/module_utils/install/spark_config.py:login_environment]
+  - paths: [/etc/sudoers.d/spark-ha]
+    task: configure.yml
+    from: [templates/sudoers.j2]
+  - paths: [/etc/needrestart/conf.d/spark-ha.conf]
+    task: configure.yml
+    from: [templates/needrestart.conf.j2]
+  - paths: [/etc/tmpfiles.d/spark-ha.conf]
+    task: configure.yml
+    from: [plugins/module_utils/install/spark_files.py:_application_files]
+  - paths: [/opt/spark/spark-VERSION/]
+    task: main.yml
+    from: [plugins/module_utils/install/spark_layout.py:repack]
+  - paths: [/opt/spark/current]
+    task: configure.yml
+    from: [plugins/module_utils/install/spark_files.py:spark_files]
+  - paths: [/opt/spark/current/extra-jars/]
+    task: configure.yml
+    from: [plugins/module_utils/install/spark_extras.py:jar_entries, plugins/module_utils/install/spark_files.py:_connector_files]
+  - paths: [/opt/spark/current/sbin/spark-service.sh, /opt/spark/current/sbin/spark-command.sh]
+    note: "Scripts such as start-master.sh are links to these files."
+    task: configure.yml
+    from: [templates/sbin/spark-service.sh.j2, templates/sbin/spark-command.sh.j2]
+  - paths: [/opt/spark-ha/class_archive.sh, /opt/spark-ha/class_archive.py]
+    task: configure.yml
+    from: [templates/class_archive.sh, daemons/sparkd/class_archive.py]
+  - paths: [/opt/spark-ha/disks.json, /opt/spark-ha/prepare-disks.py]
+    task: configure.yml
+    from: [plugins/module_utils/install/spark_files.py:_disk_files]
+  - paths: [/opt/spark-ha/packages/]
+    task: packages.yml
+    from: [plugins/action/python_packages.py]
+  - paths: [/var/lib/spark/, /var/log/spark/]
+    task: configure.yml
+    from: [plugins/module_utils/install/spark_files.py:_directories]
+
+scala:
+  - paths: [/opt/scala/current]
+    task: main.yml
+    from: [plugins/module_utils/install/scala.py, templates/scala/scala.sh.j2]
+
+sparkd:
+  - paths: [/opt/sparkd/current, /usr/local/bin/sparkd]
+    task: main.yml
+    from: [plugins/module_utils/install/sparkd_tree.py:pack, plugins/modules/sparkd_install.py]
+  - paths: [/var/lib/spark/secrets/, /etc/spark-master/, /etc/spark-ha/access/token]
+    task: secrets.yml
+    from: [plugins/filter/sparkd_secrets.py]
+
+certificates:
+  - paths: [/etc/spark-ha/tls/]
+    task: install.yml
+    from: [plugins/action/host_certificates.py, plugins/module_utils/certificates/layout.py]
+
+ssh_trust:
+  - paths: [~spark/.ssh/id_TYPE]
+    task: main.yml
+    from: [plugins/modules/ssh_user_key.py]
+  - paths: [~spark/.ssh/authorized_keys, ~spark/.ssh/known_hosts, ~spark/.ssh/config]
+    task: main.yml
+    from: [plugins/module_utils/topology/ssh_files.py]
+
+zookeeper:
+  - paths: [/var/lib/zookeeper/myid]
+    task: configure.yml
+    from: [roles/zookeeper/vars/main.yml:_zookeeper_files, plugins/module_utils/services/zookeeper_rules.py:assign_ids]
+  - paths: [/etc/zookeeper/zoo.cfg]
+    task: configure.yml
+    from: [templates/zookeeper/zoo.cfg.j2]
+  - paths: [/etc/zookeeper/secrets.opts]
+    task: configure.yml
+    from: [roles/zookeeper/vars/main.yml:_zookeeper_options]
+  - paths: [/etc/zookeeper/log4j2.properties, /etc/zookeeper/logback.xml, /etc/zookeeper/log4j.properties]
+    note: "`zookeeper_source` selects one of these files."
+    task: configure.yml
+    from: [templates/zookeeper/log4j2.properties.j2, templates/zookeeper/logback.xml.j2, templates/zookeeper/log4j.properties.j2]
+  - paths: [/etc/systemd/system/zookeeper.service]
+    task: configure.yml
+    from: [templates/zookeeper/zookeeper.service.j2]
+  - paths: [/opt/zookeeper/VERSION/]
+    task: install.yml
+    from: [roles/zookeeper/vars/main.yml:_zookeeper_directory]
+  - paths: [/opt/zookeeper/current/bin/zkServer.sh, /opt/zookeeper/current/bin/zkCli.sh]
+    task: configure.yml
+    from: [templates/zookeeper/zkServer.sh.j2, templates/zookeeper/zkCli.sh.j2]
+  - paths: [/etc/profile.d/zookeeper.sh]
+    task: configure.yml
+    from: [templates/zookeeper/profile.sh.j2]
+  - paths: [/etc/sudoers.d/spark-ha-zookeeper]
+    task: configure.yml
+    from: [templates/zookeeper/sudoers.j2]
+  - paths: [/etc/needrestart/conf.d/spark-ha-zookeeper.conf]
+    task: configure.yml
+    from: [templates/needrestart.conf.j2]
+
+spark_master:
+  - paths: [/etc/systemd/system/spark-master.service]
+    note: "The role [spark](../spark/README.md) writes `SPARK_DAEMON_JAVA_OPTS`."
+    task: main.yml
+    from: [templates/systemd/spark-master.sparkd.service.j2, templates/systemd/spark-master.apache.service.j2]
+  - paths: [/etc/systemd/system/spark-latchkeeper.service, /etc/spark/latchkeeper.json]
+    task: main.yml
+    from: [templates/systemd/spark-latchkeeper.service.j2, templates/latchkeeper.json.j2]
+  - paths: [/usr/local/lib/spark-ha/]
+    task: tools.yml
+    from: [plugins/action/tools_bundle.py]
+  - paths: [STATE_DIRECTORY/sparkd-place.json]
+    task: place.yml
+    from: [roles/cluster/vars/main/main.yml:cluster_place]
+  - paths: [RECOVERY_DIRECTORY/.spark-ha-recovery]
+    task: recovery_marker.yml
+    from: [plugins/modules/recovery_marker.py]
+
+spark_shuffle:
+  - paths: [/etc/systemd/system/spark-shuffle.service]
+    task: main.yml
+    from: [templates/systemd/spark-shuffle.service.j2]
+  - paths: [/etc/spark/PerAppShuffle.java]
+    task: main.yml
+    from: [roles/spark_shuffle/files/PerAppShuffle.java]
+
+spark_worker:
+  - paths: [/etc/systemd/system/spark-worker.service]
+    note: "The role [spark](../spark/README.md) writes `SPARK_DAEMON_JAVA_OPTS`."
+    task: unit.yml
+    from: [templates/systemd/spark-worker.sparkd.service.j2, templates/systemd/spark-worker.apache.service.j2]
+  - paths:
+      - /etc/systemd/system/spark-launcher.socket
+      - /etc/systemd/system/spark-launcher@.service
+      - /etc/systemd/system/spark_jobs.slice
+    task: main.yml
+    from:
+      - templates/systemd/spark-launcher.socket.j2
+      - templates/systemd/spark-launcher@.service.j2
+      - templates/systemd/spark_jobs.slice.j2
+
+spark_history:
+  - paths: [/etc/systemd/system/spark-history.service]
+    task: main.yml
+    from: [templates/systemd/spark-history.service.j2]
+  - paths: [/etc/spark/history.opts]
+    task: main.yml
+    from: [roles/spark_history/vars/main.yml:_spark_history_options]
+
+spark_connect:
+  - paths: [/etc/systemd/system/spark-connect.service]
+    task: main.yml
+    from: [templates/systemd/spark-connect.service.j2]
+  - paths: [/etc/systemd/system/spark-connect-tls.service, /etc/spark/connect-tls.cfg]
+    task: main.yml
+    from: [templates/systemd/spark-connect-tls.service.j2, templates/connect/tls-proxy.cfg.j2]
+  - paths: [/etc/spark/connect.conf, /etc/spark/connect.env, /opt/spark-ha/connect_probe.py]
+    task: main.yml
+    from: [plugins/action/connect_server.py]
+
+add_workers:
+  - paths: [/etc/spark/workers]
+    task: workers_file.yml
+    from: [templates/workers.j2]
+
+drain:
+  - paths: [/var/lib/spark/drained-for-reboot]
+    task: before_reboot.yml
+    from: [roles/drain/vars/main.yml:_drain_reboot_marker]
+
+drill:
+  - paths: [/var/lib/spark-ha-drill/]
+    task: main.yml
+    from: [plugins/action/drill_step.py]
+
+wordcount:
+  - paths: [/var/lib/spark/examples/]
+    task: files.yml
+    from: [roles/wordcount/tasks/files.yml]
+
+preflight:
+  - paths: [/opt/spark-ha/network-test]
+    task: network_test.yml
+    from: [plugins/module_utils/preflight/network_probe.py]
+
+lock:
+  - paths: [/var/lib/spark-ha.lock]
+    task: main.yml
+    from: [plugins/module_utils/lock/commands.py]
+
+takeover:
+  - paths: [/var/lib/spark-ha/]
+    note: "The ownership record."
+    task: main.yml
+    from: [plugins/module_utils/ownership/record.py]
+
+verify:
+  - paths: [/opt/spark-ha/verification.json]
+    task: main.yml
+    from: [plugins/modules/host_verify.py]
