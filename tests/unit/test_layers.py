@@ -31,7 +31,7 @@ MODULE_UTILS = [
     "connect",
     "install",
     "ownership certificates lock topology lab_podman page_block quiet_module wordcount",
-    "catalogue",
+    "catalogue procfs",
     "sparkd latchkeeper atomic_files formatting host_script mounts observations option_values system_directories "
     "untrusted_files variable_keys",
 ]

@@ -10,7 +10,7 @@ from project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims
 
-ROWS = [(role, row) for role, rows in yaml.safe_load((ROOT / "scripts/role-files.yml").read_text()).items() for row in rows]
+ROWS = [(role, row) for role, rows in yaml.safe_load((ROOT / "docs/reference/role-files.yml").read_text()).items() for row in rows]
 SOURCES = {source for _, row in ROWS for source in row["from"]}
 NAMES = {Path(path).name for _, row in ROWS for path in row["paths"]}
 #: These templates produce a command, or files on the controller.

@@ -81,4 +81,4 @@ def test_the_roles_pass_every_variable_that_is_read(daemons: str) -> None:
 
 def test_an_application_service_can_write_to_the_warehouse_and_the_event_logs() -> None:
     variables = {"spark_history_dir": "/mnt/events", "spark_warehouse_dir": "/mnt/warehouse"}
-    assert set(variables.values()) <= set(unit_paths.sandbox(variables, "connect")["writable"])
+    assert set(variables.values()) <= set(sandbox(variables, "connect")["writable"])

@@ -227,7 +227,7 @@ drain:
 
 drill:
   - paths: [/var/lib/spark-ha-drill/]
-    task: main.yml
+    task: drill.yml
     from: [plugins/action/drill_step.py]
 
 wordcount:
