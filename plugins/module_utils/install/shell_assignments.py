@@ -13,7 +13,9 @@ _STATEMENT = re.compile(r"""(?<![^\s;&|(])(?:#.*|([A-Za-z_]\w*)(\+?)=((?:"(?:\\.
 
 def lines_of(value: Any) -> list[str]:
     """Return the entries of a list, or the lines of a block of text."""
-    return value.splitlines() if isinstance(value, str) else [str(line) for line in value] if isinstance(value, list) else []
+    lines = value.splitlines() if isinstance(value, str) else value if isinstance(value, list) else []
+    # An entry that refers to a variable of a role that is not loaded is undefined, and converting it to text would fail.
+    return [line for line in lines if isinstance(line, str)]
 
 
 def possible(lines: Iterable[str]) -> Iterator[tuple[str, bool, str]]:
