@@ -17,5 +17,5 @@ EXAMPLES: |
 
 RETURN:
   _value:
-    description: The string value of each property. Booleans are in lower case, and list items are joined with commas.
+    description: The string value of each property. Booleans are in lower case, and lists are joined as each property needs.
     type: dict

@@ -3,7 +3,7 @@
 preflight_min_memory_mb: 0 # Minimum memory of a host in MiB. 0 means 512 with sparkd and 1024 with daemons that run in a JVM.
 preflight_min_disk_mb: 2048 # Minimum free space in MiB on each file system that holds software or data.
 preflight_max_clock_skew_s: 5 # Maximum difference in seconds between a host's clock and the controller's.
-# How many unreachable worker-only hosts (without a master, ZooKeeper server or history server) site.yml, restart.yml and reboot.yml may
+# How many unreachable worker-only hosts (without a master, ZooKeeper, history or Connect server) site.yml, restart.yml and reboot.yml may
 # skip.
 preflight_max_unreachable_workers: 10%
 preflight_network_test: true # Test the TCP connections between the hosts before services start.

@@ -23,7 +23,7 @@ argument_specs:
         default: 5
       preflight_max_unreachable_workers:
         description: >-
-          How many unreachable worker-only hosts (without a master, ZooKeeper server or history server) site.yml, restart.yml and
+          How many unreachable worker-only hosts (without a master, ZooKeeper, history or Connect server) site.yml, restart.yml and
           reboot.yml may skip. A count, or a percentage of the group spark_workers, which is rounded down but allows at least one.
           0 requires every worker.
         type: raw

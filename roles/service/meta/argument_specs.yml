@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: Run one operation on one service; the five service roles call this role
+    short_description: Run one operation on one service; the service roles call this role
     options: &options
       service_batch_size:
         description: >-
