@@ -8,6 +8,7 @@
       ansible.builtin.command:
         argv: "{{ [ansible_playbook_python, playbook_dir ~ '/expire_certificates.py', groups['spark_masters'][0]] + ansible_play_hosts }}"
       delegate_to: localhost
+      vars: {ansible_become: false}
       run_once: true # noqa: run-once[task] - the play uses the linear strategy
       changed_when: true
 
