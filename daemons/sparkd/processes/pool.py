@@ -456,7 +456,8 @@ class Pool:
                 await self._finish_unstarted(process)
                 return
             except (FetchError, LaunchError) as error:
-                over = ends.unprepared(process, str(error), isinstance(error, HostLaunchError), await self.health.check_now())
+                movable = isinstance(error, HostLaunchError) or (isinstance(error, TransientLaunchError) and ends.may_move(process.ref))
+                over = ends.unprepared(process, str(error), movable, await self.health.check_now())
                 await self._finish(process, over.state, over.message)
                 return
 

@@ -233,7 +233,7 @@ class Preparer:
 def _account(run_as: RunAs) -> pwd.struct_passwd:
     try:
         return pwd.getpwnam(run_as.account)
-    except KeyError:  # A HostLaunchError would exclude this worker for all other users too.
+    except KeyError:  # After a HostLaunchError, the process would move forever if all workers lack the account.
         raise launch.TransientLaunchError(
             f"the account {run_as.account} does not exist on this worker; run site.yml to create it"
         ) from None

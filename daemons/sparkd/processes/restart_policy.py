@@ -10,6 +10,7 @@ from .active_process import ActiveProcess
 from .supervise import NEVER_STARTED, TRANSIENT, UNWRITABLE, Exit, FinalState, Restart, decide, describe_exit, restart
 
 RETRY_S = 1.0  # Delay before a failed disk write is retried.
+OWNER_ATTEMPTS = 3
 
 
 def failed(ref: ProcessRef) -> str:
@@ -23,6 +24,11 @@ def unstarted(ref: ProcessRef) -> str:
     With this state, the leader requeues a driver, and does not count an executor as failed.
     """
     return "SUBMITTED" if ref.kind == "driver" else "LOST"
+
+
+def may_move(ref: ProcessRef) -> bool:
+    """Return whether a driver gets another attempt after its preparation as its owner failed. The owner can fake such a failure."""
+    return ref.kind == "driver" and ref.number < OWNER_ATTEMPTS
 
 
 def unprepared(process: ActiveProcess, why: str, movable: bool, health_error: str) -> FinalState:

@@ -66,7 +66,7 @@ class LaunchError(Exception):
 
 
 class TransientLaunchError(LaunchError):
-    """A launch failure that may pass or be specific to this worker, but that must not exclude the worker for other users."""
+    """A launch failure that may pass or be specific to this worker, but that moves a driver only a limited number of times."""
 
 
 class HostLaunchError(LaunchError):

@@ -17,6 +17,8 @@ from sparkd.core.values import DriverDescription, ProcessRef
 from sparkd.processes import host_health
 from sparkd.processes.files import Layout
 from sparkd.processes.host_health import HostHealth, disk_problem
+from sparkd.processes.launching.launch import TransientLaunchError
+from sparkd.processes.prepare import Preparer
 from sparkd.rpc import messages as wire
 from sparkd.settings import WorkerSettings
 
@@ -186,3 +188,17 @@ async def test_an_unusable_scratch_directory_is_reported_before_the_first_job(tm
         (problem,) = await until(worker.problems)
         assert f"{tmp_path}/disk/spark" in problem
         await until(lambda: bool(worker.info().ailment) != usable)
+
+
+async def test_a_driver_whose_preparation_as_its_owner_fails_moves_twice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def order(*_: object) -> None:
+        raise TransientLaunchError("the disk is full")
+
+    monkeypatch.setattr(Preparer, "order", order)
+    master = await Master().start()
+    async with working(settings(tmp_path, master.port)):
+        await master.registered()
+        for number, state in enumerate(("SUBMITTED", "SUBMITTED", "ERROR"), 1):
+            master.launch(command("true"), ref := ProcessRef("driver", "driver-1", number))
+            assert (await master.report(state, ref)).message == "the disk is full"
+    await master.stop()
