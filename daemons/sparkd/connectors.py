@@ -72,7 +72,8 @@ def configured(given: Mapping[str, str], installed: Collection[str], defaults: M
     found |= _without_missing(given, installed)
     for row in rows:
         for key, name in row.classes.items():
-            if name not in _items(found.setdefault(key, name)) and key == EXTENSIONS:
+            found.setdefault(key, name)
+            if key == EXTENSIONS and name not in _items(found[key]):
                 found[key] = ",".join([*_items(found[key]), name])
     return found | ({MARKER: ",".join(installed)} if installed else {})
 

@@ -43,7 +43,7 @@ def _inventory_name(host: str, addresses: set[str]) -> str:
 def is_copy(before: Origin, now: Origin, same_port: bool) -> bool:
     """Return whether the state that was stored at `before` belongs to another worker."""
     if before.inventory_name and now.inventory_name and before.inventory_name != now.inventory_name:
-        return True  # A cloud may derive the host name from the address, so a clone can first differ when it is deployed.
+        return True  # A clone at the original's address may also have the original's host name.
     if (before.boot_id, before.inode) == (now.boot_id, now.inode):
         return False
     if before.host == now.host and set(before.addresses) & set(now.addresses):

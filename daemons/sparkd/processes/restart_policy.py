@@ -10,7 +10,7 @@ from .active_process import ActiveProcess
 from .supervise import NEVER_STARTED, TRANSIENT, UNWRITABLE, Exit, FinalState, Restart, decide, describe_exit, restart
 
 RETRY_S = 1.0  # Delay before a failed disk write is retried.
-OWNER_ATTEMPTS = 3
+PREPARATION_ATTEMPTS = 3  # The attempts are limited, because a driver's owner can fake a TransientLaunchError.
 
 
 def failed(ref: ProcessRef) -> str:
@@ -27,8 +27,8 @@ def unstarted(ref: ProcessRef) -> str:
 
 
 def may_move(ref: ProcessRef) -> bool:
-    """Return whether a driver gets another attempt after its preparation as its owner failed. The owner can fake such a failure."""
-    return ref.kind == "driver" and ref.number < OWNER_ATTEMPTS
+    """Return whether a driver gets another attempt after a TransientLaunchError."""
+    return ref.kind == "driver" and ref.number < PREPARATION_ATTEMPTS
 
 
 def unprepared(process: ActiveProcess, why: str, movable: bool, health_error: str) -> FinalState:

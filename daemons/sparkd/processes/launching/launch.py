@@ -66,7 +66,7 @@ class LaunchError(Exception):
 
 
 class TransientLaunchError(LaunchError):
-    """A launch failure that may pass or be specific to this worker, but that moves a driver only a limited number of times."""
+    """A launch failure that may be temporary or specific to this worker. An unsupervised driver gets a limited number of attempts."""
 
 
 class HostLaunchError(LaunchError):
@@ -133,8 +133,8 @@ def driver(
         place = dataclasses.replace(place, local_dirs="")
     environment = base_environment(place, given if command is None else _of_this_host(given))
     environment |= {"SPARK_DRIVER_ID": ref.owner, "SPARKD_ATTEMPT": str(ref.number)}
-    if with_tmp_dir((), place, given):  # PySpark, and a command's own spark-submit, start their JVM with these options.
-        environment["SPARK_SUBMIT_OPTS"] = f"{environment.get('SPARK_SUBMIT_OPTS', '')} {shlex.quote(TMP_OPTION + place.tmp_dir)}".lstrip()
+    if tmp_options := with_tmp_dir((), place, given):  # PySpark, and a command's own spark-submit, start their JVM with these options.
+        environment["SPARK_SUBMIT_OPTS"] = f"{environment.get('SPARK_SUBMIT_OPTS', '')} {shlex.join(tmp_options)}".lstrip()
     if place.web_ui:  # The driver's web UI links to these log URLs (org.apache.spark.deploy.worker.DriverRunner).
         url = f"{place.web_ui}/logPage/?driverId={ref.owner}&attempt={ref.number}&logType="
         environment |= {"SPARK_DRIVER_LOG_URL_STDERR": f"{url}stderr", "SPARK_DRIVER_LOG_URL_STDOUT": f"{url}stdout"}
