@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import shell_assignments, unit_paths
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import shell_assignments, spark_config, unit_paths
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import effective, model, owned
 
 NAME = "SPARK_LOCAL_DIRS"
@@ -44,3 +44,9 @@ def test_an_uncertain_value_is_not_a_literal(line: str) -> None:
 def test_a_conflict_later_in_a_line_is_only_a_warning(before: str) -> None:
     (problem,) = owned.check(inventory(f"export {before}SPARK_WORKER_INSTANCES=2"))
     assert problem.warning == bool(before)
+
+
+@pytest.mark.parametrize(("line", "follows"), [("# export PYSPARK_PYTHON=/p", True), ("[ -x /p ] && export PYSPARK_PYTHON=/p", False)])
+def test_a_commented_out_python_does_not_override_the_virtual_environment(line: str, follows: bool) -> None:
+    variables = {"spark_environment": {}, "spark_environment_lines": [line], "spark_python": "/python", "cluster_python": "/python"}
+    assert spark_config.follows_virtual_environment(variables) == follows

@@ -8,7 +8,13 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import has_launcher
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors, launcher, python_packages, spark_security
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
+    connectors,
+    launcher,
+    python_packages,
+    shell_assignments,
+    spark_security,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import heap
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import key_values, sparkd_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text, written
@@ -107,7 +113,7 @@ def default_assignment(name: str, value: str) -> str:
 def follows_virtual_environment(variables: Variables) -> bool:
     """Return whether PySpark drivers use the submitting user's active virtualenv. They do unless the inventory selects a Python."""
     chosen = {"PYSPARK_PYTHON", "PYSPARK_DRIVER_PYTHON"} & given_environment(variables).keys()
-    in_lines = any("PYSPARK_PYTHON=" in line for line in environment_lines(variables))
+    in_lines = any(name == "PYSPARK_PYTHON" for name, _, _ in shell_assignments.possible(environment_lines(variables)))
     return variables["spark_python"] == variables["cluster_python"] and not chosen and not in_lines
 
 
