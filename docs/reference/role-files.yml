@@ -86,6 +86,15 @@ spark:
   - paths: [/opt/spark-ha/class_archive.sh, /opt/spark-ha/class_archive.py]
     task: configure.yml
     from: [templates/class_archive.sh, daemons/sparkd/class_archive.py]
+  - paths: [/opt/spark/current/class-archive/]
+    task: main.yml
+    from: [plugins/modules/class_archives.py]
+  - paths: [/opt/spark-ha/s3-verification.json]
+    task: main.yml
+    from: [plugins/modules/host_verify.py]
+  - paths: [/var/lib/spark-ha/submit-users]
+    task: main.yml
+    from: [plugins/module_utils/install/secure_accounts.py]
   - paths: [/opt/spark-ha/disks.json, /opt/spark-ha/prepare-disks.py]
     task: configure.yml
     from: [plugins/module_utils/install/spark_files.py:_disk_files]
@@ -110,7 +119,7 @@ sparkd:
     from: [plugins/filter/sparkd_secrets.py]
 
 certificates:
-  - paths: [/etc/spark-ha/tls/]
+  - paths: [/etc/spark-ha/tls/, /etc/spark-ha/ca/, /etc/spark-ha/access/]
     task: install.yml
     from: [plugins/action/host_certificates.py, plugins/module_utils/certificates/layout.py]
 
@@ -166,12 +175,18 @@ spark_master:
   - paths: [/usr/local/lib/spark-ha/]
     task: tools.yml
     from: [plugins/action/tools_bundle.py]
-  - paths: [STATE_DIRECTORY/sparkd-place.json]
+  - paths: [/var/lib/spark/sparkd-place.json]
+    note: "On a secure cluster, this file is in `/var/lib/spark-master`."
     task: place.yml
     from: [roles/cluster/vars/main/main.yml:cluster_place]
-  - paths: [RECOVERY_DIRECTORY/.spark-ha-recovery]
+  - paths: [DIRECTORY/.spark-ha-recovery]
+    note: "DIRECTORY is `spark_recovery_directory`."
     task: recovery_marker.yml
     from: [plugins/modules/recovery_marker.py]
+  - paths: [/var/lib/spark-ha/switching]
+    note: "Exists while a change of the security settings is incomplete."
+    task: switch_security.yml
+    from: [roles/spark_master/tasks/switch_security.yml]
 
 spark_shuffle:
   - paths: [/etc/systemd/system/spark-shuffle.service]
@@ -180,6 +195,9 @@ spark_shuffle:
   - paths: [/etc/spark/PerAppShuffle.java]
     task: main.yml
     from: [roles/spark_shuffle/files/PerAppShuffle.java]
+  - paths: [/var/lib/spark/shuffle-secrets/]
+    task: main.yml
+    from: [roles/spark_shuffle/tasks/main.yml]
 
 spark_worker:
   - paths: [/etc/systemd/system/spark-worker.service]
