@@ -1,5 +1,6 @@
 ---
 # Deploys with the commit in PREVIOUS_RELEASE, starts drivers, and upgrades the cluster with this checkout.
+# Then rebuilds the cluster from the backup of that commit.
 scenario:
   test_sequence:
     - create
@@ -7,6 +8,7 @@ scenario:
     - converge
     - verify
     - idempotence
+    - verify restore.yml
     - destroy
 ansible:
   playbooks:

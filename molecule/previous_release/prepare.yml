@@ -37,3 +37,14 @@
     - name: Create finished, running and queued drivers, and record them
       ansible.builtin.include_tasks: ../users/tasks/step.yml
       loop: [queues, start, before_upgrade, record_processes]
+
+- name: Create a backup with the previous release
+  hosts: localhost
+  gather_facts: false
+  tasks:
+    - name: Run the release's backup.yml
+      ansible.builtin.include_tasks: ../shared/tasks/site.yml
+      vars:
+        site_checkout: "{{ previous_checkout }}"
+        site_playbook: playbooks/backup.yml
+        site_options: [-e, "{{ {'backup_file': previous_backup} | to_json }}"]
