@@ -108,7 +108,6 @@
   tasks:
     - name: Probe all services of each host
       ansible.builtin.import_role: {name: service, tasks_from: survey, rolespec_validate: false}
-      tags: [always]
 
 # Each service play includes the master and ZooKeeper hosts, so that it restarts nothing after one of them has failed.
 - name: Deploy ZooKeeper
@@ -141,8 +140,11 @@
     - name: Deploy the workers
       ansible.builtin.import_role: {name: spark_worker, rolespec_validate: false}
 
+# A cluster without history servers skips this play.
 - name: Deploy the history servers
-  hosts: spark_history:former_spark_history:spark_masters:zookeeper:!preflight_without_python
+  hosts: >-
+    {{ 'spark_history:former_spark_history:spark_masters:zookeeper:!preflight_without_python'
+       if groups.get('spark_history') or groups.get('former_spark_history') else '!all' }}
   strategy: linear
   gather_facts: false
   tasks:
@@ -178,7 +180,7 @@
       ansible.builtin.import_role: {name: spark_master, tasks_from: switch_security_done, rolespec_validate: false}
 
 - name: Remove an ensemble that is no longer used
-  hosts: zookeeper:former_zookeeper:spark_masters:!preflight_without_python
+  hosts: "{{ 'zookeeper:former_zookeeper:spark_masters:!preflight_without_python' if groups.get('former_zookeeper') else '!all' }}"
   strategy: linear
   gather_facts: false
   tasks:
@@ -197,7 +199,7 @@
       when: cluster_option.spark_keep_versions > 0
       tags: [spark_install]
     - name: Remove old Python environments
-      ansible.builtin.import_role: {name: spark, tasks_from: prune_packages, rolespec_validate: false}
+      ansible.builtin.include_role: {name: spark, tasks_from: prune_packages, rolespec_validate: false, apply: {tags: [spark_install]}}
       when: __spark_packages.prune | default(false)
       tags: [spark_install]
     - name: Remove old versions of sparkd

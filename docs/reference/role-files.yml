@@ -190,14 +190,14 @@ spark_master:
 
 spark_shuffle:
   - paths: [/etc/systemd/system/spark-shuffle.service]
-    task: main.yml
+    task: configure.yml
     from: [templates/systemd/spark-shuffle.service.j2]
   - paths: [/etc/spark/PerAppShuffle.java]
-    task: main.yml
+    task: configure.yml
     from: [roles/spark_shuffle/files/PerAppShuffle.java]
   - paths: [/var/lib/spark/shuffle-secrets/]
-    task: main.yml
-    from: [roles/spark_shuffle/tasks/main.yml]
+    task: configure.yml
+    from: [roles/spark_shuffle/tasks/configure.yml]
 
 spark_worker:
   - paths: [/etc/systemd/system/spark-worker.service]

@@ -86,7 +86,7 @@ EXAMPLES = r"""
   host_files:
     files:
       - path: /etc/profile.d/spark-ha.sh
-        content: "{{ lookup('ansible.builtin.template', cluster_templates ~ '/profile.sh.j2') }}"
+        content: "{{ lookup('spark_ha.standalone.template', 'profile.sh.j2') }}"
       - path: /opt/spark/current
         state: link
         target: /opt/spark/spark-4.3.0

@@ -8,12 +8,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from pathlib import Path
 from typing import Any
 
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
-from ansible.template import Templar, trust_as_template
+from ansible.template import Templar
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import host_state
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import (
@@ -24,6 +23,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifa
 )
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import marked
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner, upload_directory
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.templates import render
 
 #: The name of the fact that lists the files that earlier tasks would have changed in check mode. It is used to predict service restarts.
 FORECAST = "spark_ha_forecast"
@@ -126,10 +126,7 @@ class HostAction(ActionBase):  # type: ignore[misc]
 
     def render(self, template: str, /, **computed: Any) -> str:
         """Render a template from templates/. The template can read the keyword arguments from the variable `computed`."""
-        path = Path(self.variables["cluster_templates"], template)
-        scope = {**self.task_vars, **self.variables.evaluated, "computed": computed}
-        templar = self._templar.copy_with_new_env(available_variables=scope)
-        return str(templar.template(trust_as_template(path.read_text(encoding="utf-8")), escape_backslashes=False))
+        return render(self._templar, template, {**self.task_vars, **self.variables.evaluated, "computed": computed})
 
     def put_files(self, files: Sequence[Mapping[str, Any]]) -> None:
         """Run the host_files module and report the paths that changed."""

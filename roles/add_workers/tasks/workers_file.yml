@@ -4,6 +4,6 @@
   host_files:
     files:
       - path: "{{ spark_conf_dir }}/workers"
-        content: "{{ lookup('ansible.builtin.template', cluster_templates ~ '/workers.j2') }}"
+        content: "{{ lookup('spark_ha.standalone.template', 'workers.j2') }}"
   become: true
   tags: [spark_configure]

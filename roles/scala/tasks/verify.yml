@@ -2,7 +2,7 @@
 - name: "Run Scala in a login shell of {{ spark_user }}"
   become: true
   ansible.builtin.command:
-    argv: [runuser, -l, "{{ spark_user }}", -c, "{{ lookup('ansible.builtin.template', cluster_templates ~ '/scala/verify.sh.j2') }}"]
+    argv: [runuser, -l, "{{ spark_user }}", -c, "{{ lookup('spark_ha.standalone.template', 'scala/verify.sh.j2') }}"]
   register: __scala_verified
   changed_when: __scala_install is defined
 

@@ -42,7 +42,8 @@
   tags: [spark_install]
 
 - name: Install spark_python_packages
-  ansible.builtin.import_tasks: packages.yml
+  ansible.builtin.include_tasks: {file: packages.yml, apply: {tags: [spark_install, spark_configure]}}
+  when: _spark_has_packages
   # spark-env.sh refers to the launcher that these tasks write.
   tags: [spark_install, spark_configure]
 

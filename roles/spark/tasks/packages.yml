@@ -6,7 +6,6 @@
     python: "{{ _spark_base_python }}"
     locks: "{{ cluster_is_master }}"
   register: __spark_environments
-  when: _spark_has_packages
 
 # With run_once, an unreachable master would abort the play despite ignore_unreachable.
 - name: Read the lock files from the masters that are not part of this run
@@ -35,4 +34,3 @@
 - name: Activate the current Python environment
   become: true
   python_packages: {step: activate}
-  when: _spark_has_packages

@@ -7,7 +7,7 @@
   vars:
     _spark_history_files:
       - path: "{{ _spark_history_unit_file }}"
-        content: "{{ lookup('ansible.builtin.template', cluster_templates ~ '/systemd/spark-history.service.j2') }}"
+        content: "{{ lookup('spark_ha.standalone.template', 'systemd/spark-history.service.j2') }}"
       - path: "{{ _spark_history_options_file }}"
         secret_content: "{{ _spark_history_options | spark_ha.standalone.java_argument_file }}"
         group: "{{ spark_group }}"

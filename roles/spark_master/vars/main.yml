@@ -65,17 +65,17 @@ _spark_master_wheel_sha256: aa6be17159540dae4087661b8d4e24c7b58d4dc26170a2d5b846
 
 _spark_master_files:
   - path: "{{ _spark_master_unit_file }}"
-    content: "{{ lookup('ansible.builtin.template', cluster_templates ~ '/systemd/spark-master.' ~ spark_daemons ~ '.service.j2') }}"
+    content: "{{ lookup('spark_ha.standalone.template', 'systemd/spark-master.' ~ spark_daemons ~ '.service.j2') }}"
 # Only Apache's masters need these files. sparkd itself passes on leadership and deletes a dead master's election node.
 _spark_master_apache_files:
   - path: "{{ _spark_master_latchkeeper_config }}"
-    content: "{{ lookup('ansible.builtin.template', cluster_templates ~ '/latchkeeper.json.j2') }}"
+    content: "{{ lookup('spark_ha.standalone.template', 'latchkeeper.json.j2') }}"
     group: "{{ spark_group }}"
     # The file has no secret, and status.yml reads it without root.
     mode: "0644"
 _spark_master_latchkeeper_files:
   - path: "{{ _spark_master_latchkeeper_unit_file }}"
-    content: "{{ lookup('ansible.builtin.template', cluster_templates ~ '/systemd/spark-latchkeeper.service.j2') }}"
+    content: "{{ lookup('spark_ha.standalone.template', 'systemd/spark-latchkeeper.service.j2') }}"
 
 _spark_master_service:
   name: master

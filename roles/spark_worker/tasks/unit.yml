@@ -4,5 +4,5 @@
   host_files:
     files:
       - path: "{{ _spark_worker_unit_file }}"
-        content: "{{ lookup('ansible.builtin.template', cluster_templates ~ '/systemd/spark-worker.' ~ spark_daemons ~ '.service.j2') }}"
+        content: "{{ lookup('spark_ha.standalone.template', 'systemd/spark-worker.' ~ spark_daemons ~ '.service.j2') }}"
   register: __spark_worker_files

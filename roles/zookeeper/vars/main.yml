@@ -41,7 +41,7 @@ _zookeeper_command: >-
       '-XX:-UsePerfData', '-Dzookeeper.jmx.log4j.disable=true']
      + _zookeeper_options.public + (['@' ~ _zookeeper_secrets_file] if _zookeeper_options.secret_file else [])
      + ['-cp', _zookeeper_classpath, 'org.apache.zookeeper.server.quorum.QuorumPeerMain', zookeeper_conf_dir ~ '/zoo.cfg'] }}
-_zookeeper_config: "{{ lookup('ansible.builtin.template', _zookeeper_templates ~ '/zoo.cfg.j2') }}"
+_zookeeper_config: "{{ lookup('spark_ha.standalone.template', 'zookeeper/zoo.cfg.j2') }}"
 _zookeeper_config_is_secret: "{{ lookup('spark_ha.standalone.has_secret', 'zookeeper_properties') }}"
 
 # For each distribution, the package that installs no service of its own, and its jars.
@@ -95,32 +95,29 @@ _zookeeper_files:
     group: "{{ zookeeper_user }}"
     mode: "0640"
   - path: "{{ zookeeper_conf_dir }}/{{ _zookeeper_kind.logging }}"
-    content: "{{ lookup('ansible.builtin.template', _zookeeper_templates ~ '/' ~ _zookeeper_kind.logging ~ '.j2') }}"
+    content: "{{ lookup('spark_ha.standalone.template', 'zookeeper/' ~ _zookeeper_kind.logging ~ '.j2') }}"
   - path: "{{ _zookeeper_unit_file }}"
-    content: "{{ lookup('ansible.builtin.template', _zookeeper_templates ~ '/zookeeper.service.j2') }}"
+    content: "{{ lookup('spark_ha.standalone.template', 'zookeeper/zookeeper.service.j2') }}"
   - path: "{{ _zookeeper_directory }}/bin/zkServer.sh"
-    content: "{{ lookup('ansible.builtin.template', _zookeeper_templates ~ '/zkServer.sh.j2') }}"
+    content: "{{ lookup('spark_ha.standalone.template', 'zookeeper/zkServer.sh.j2') }}"
     mode: "0755"
   - path: "{{ _zookeeper_directory }}/bin/zkCli.sh"
-    content: "{{ lookup('ansible.builtin.template', _zookeeper_templates ~ '/zkCli.sh.j2') }}"
+    content: "{{ lookup('spark_ha.standalone.template', 'zookeeper/zkCli.sh.j2') }}"
     mode: "0755"
   - {path: "{{ zookeeper_home }}", state: link, target: "{{ _zookeeper_directory }}"}
   - path: /etc/profile.d/zookeeper.sh
-    content: "{{ lookup('ansible.builtin.template', _zookeeper_templates ~ '/profile.sh.j2') }}"
+    content: "{{ lookup('spark_ha.standalone.template', 'zookeeper/profile.sh.j2') }}"
   - path: "{{ _zookeeper_sudoers }}"
     state: "{{ 'file' if zookeeper_operator else 'absent' }}"
-    content: "{{ lookup('ansible.builtin.template', _zookeeper_templates ~ '/sudoers.j2') if zookeeper_operator else omit }}"
+    content: "{{ lookup('spark_ha.standalone.template', 'zookeeper/sudoers.j2') if zookeeper_operator else omit }}"
     mode: "0440"
     validate: /usr/sbin/visudo -cf %s
   - {path: /etc/needrestart, state: directory, keep: true}
   - {path: /etc/needrestart/conf.d, state: directory, keep: true}
   - path: "{{ _zookeeper_needrestart }}"
-    content: >-
-      {{ lookup('ansible.builtin.template', cluster_templates ~ '/needrestart.conf.j2',
-                template_vars={'computed': {'units': [cluster_unit_zookeeper]}}) }}
+    content: "{{ lookup('spark_ha.standalone.template', 'needrestart.conf.j2', computed={'units': [cluster_unit_zookeeper]}) }}"
 _zookeeper_needrestart: /etc/needrestart/conf.d/spark-ha-zookeeper.conf
 _zookeeper_sudoers: /etc/sudoers.d/spark-ha-zookeeper
-_zookeeper_templates: "{{ cluster_templates }}/zookeeper"
 
 _zookeeper_service:
   name: zookeeper
