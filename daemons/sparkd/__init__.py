@@ -21,6 +21,6 @@ worker        the worker daemon
 
 from . import aliases
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 
 aliases.install()
