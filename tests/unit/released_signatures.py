@@ -78,6 +78,8 @@ def violations(lines):
 
 
 if __name__ == "__main__":
+    # The directory tests/unit/sparkd would otherwise hide the installed package.
+    sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "daemons"))
     recorded = SNAPSHOT.read_text().splitlines()
     if problems := list(violations(recorded)):
         sys.exit("\n".join(["Nothing was recorded. Restore these signatures first:", *problems]))
