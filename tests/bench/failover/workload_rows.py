@@ -15,7 +15,8 @@ from workload_sparkd import Sparkd
 from sparkd.core.scheduling.queues import Size
 from sparkd.core.values import Queue
 
-SEEDS = (1, 2, 3)
+#: The scheduler was tuned with the seeds of tests/simulation/test_workload.py. Never tune it with these, which give the published figures.
+SEEDS = (101, 102, 103, 104, 105, 106)
 TITLES = {"mean_finish_s": "mean time to finish", "prod_wait_p99_s": "p99 wait in the queue prod", "lost_core_s": "work lost to preemption"}
 WAIT_GROUPS = ("prod", "adhoc", "batch", "default", "large")
 FILLING_APPLICATIONS, WAITING_APPLICATIONS, DRIVERS_PER_QUEUE = 20, 500, 50
