@@ -85,13 +85,13 @@ def test_soak_row_counts_leader_changes_without_a_fault(tmp_path: Path) -> None:
 
 def test_results_without_a_new_report_are_kept(tmp_path: Path) -> None:
     older = [
-        "| `leader_kill` | 4.3.0 | without a leader | 0.5 s | **failed** 9 s |",
+        "| `leader_kill` | 4.3.0 | an edited description | 0.5 s | **failed** 9 s |",
         "| `leader_stop` | 3.5.9 | without a leader |  | 1 s |",
         "| `leader_hang_unwatched` | 4.3.0 | without a leader | 4 s | - |",
         "| `no_drill_any_more` | 4.3.0 | without a leader | 1 s | 2 s |",
     ]
     assert table(made(daemons="apache", checks=[check(value=3.6, bound=5.0)]), tmp=tmp_path, before="\n".join(older) + "\n") == [
-        "| `leader_kill` | 4.3.0 | without a leader | 0.5 s | 3.6 s |",
+        "| `leader_kill` | 4.3.0 | an edited description | 0.5 s | 3.6 s |",
         older[2],
         older[1],
     ]
