@@ -30,4 +30,8 @@
 
 # site.yml fails unless the cluster is healthy at its end.
 - name: Repair the cluster
-  import_playbook: ../../site.yml
+  hosts: localhost
+  gather_facts: false
+  tasks:
+    - name: Run site.yml
+      ansible.builtin.include_tasks: ../shared/tasks/site.yml
