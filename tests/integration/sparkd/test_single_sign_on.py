@@ -144,7 +144,7 @@ def test_logins_through_a_failover_and_a_provider_outage(tmp_path: Path, monkeyp
         driver_id = cluster.submit("true")
         page = f"{url}/driver/?driverId={driver_id}"
         ada, olga, vic, eve = (logged_in(browser, page, name) for name in GROUPS)
-        expect(eve.locator("body")).to_contain_text("eve@example.org is neither a listed user")
+        expect(eve.locator("body")).to_contain_text("eve@example.org, which is not a listed user")
         for tab, buttons in ((ada, 1), (olga, 1), (vic, 0)):
             expect(tab.locator(".headline .state")).to_have_text("SUBMITTED")
             expect(tab.get_by_role("button", name="Kill")).to_have_count(buttons)
