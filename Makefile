@@ -8,7 +8,7 @@ MAKEFLAGS += --no-print-directory
 INVENTORY ?= inventory/lab
 SCENARIO ?= default
 # The commit from which `make release-check` upgrades a cluster.
-export PREVIOUS_RELEASE ?= c0fee45f
+export PREVIOUS_RELEASE ?= 942338c5
 bin := .venv/bin
 play := $(bin)/ansible-playbook -i $(INVENTORY)
 stage := scripts/stage
