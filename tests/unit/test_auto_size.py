@@ -253,9 +253,17 @@ def test_a_cpu_quota_limits_the_cores(tmp_path, monkeypatch, files, cores):
 
 def test_the_job_of_the_molecule_scenario_gets_a_scaled_executor():
     computed = compute([(2, 24)] * 2, cores=4, memory_mb=6144)
-    assert computed.properties["spark.executor.cores"] == "3"
+    assert computed.properties["spark.executor.cores"] == "2"
     application = run_job(computed.properties, computed.offers, builder={"spark.executor.cores": "4", "spark.cores.max": "4"})
-    assert [(one.cores, one.memory_mb) for one in application.executors.values()] == [(4, 5461)]
+    assert [(one.cores, one.memory_mb) for one in application.executors.values()] == [(4, 6144)]
+
+
+@pytest.mark.parametrize("gib", [8, 24])
+def test_a_job_in_client_mode_uses_both_cores_of_a_single_worker(gib):
+    computed = compute([(2, gib)])
+    size = ProcessSize.of(computed.properties, "executor")
+    assert size.cores == 1
+    assert 2 * (size.heap_mb + size.overhead_mb) <= computed.offers["w0"].memory_mb
 
 
 def test_task_cpus_raise_the_computed_executor_of_connect_and_of_a_bundle():

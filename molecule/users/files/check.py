@@ -341,7 +341,7 @@ def computed_sizes_fit() -> None:
     output = shell(ACCOUNTS["bob"], f". {BUNDLE}/env.sh && sparkd submit --follow --py {PROJECT}/sized.py").stdout
     expect(output.split() == ["499500", "true"], output)
     application = max(state()["completedapps"], key=lambda entry: entry["starttime"])
-    expect(4096 < application["memoryperexecutor"] <= 6144, "the memory was not scaled from 3 cores to 4", application)
+    expect(4096 < application["memoryperexecutor"] <= 6144, "the memory was not scaled from 2 cores to 4", application)
 
 
 def pandas_fits() -> None:

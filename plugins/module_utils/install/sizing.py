@@ -65,6 +65,7 @@ class Plan:
     executors: int
     core_share: float
     memory_share: float
+    client_core_share: float  # The share of the cores that a job gets if its driver runs outside the cluster.
     smallest_job_share: float  # The share of the cluster that a driver and one executor need.
     fits: bool  # A driver and an executor fit together, also without any one of several workers.
 
@@ -72,7 +73,8 @@ class Plan:
         """Return a sort key that prefers the largest executors that use the cluster well."""
         is_good = self.core_share >= TARGET_CORE_SHARE and self.memory_share >= TARGET_MEMORY_SHARE
         has_usual_heap = self.executor.heap_mb >= sizes.SMALL_HEAP_MB
-        score = self.core_share * self.memory_share**MEMORY_EXPONENT * (1 + CORE_BONUS * self.executor.cores)
+        mean_core_share = (self.core_share + self.client_core_share) / 2
+        score = mean_core_share * self.memory_share**MEMORY_EXPONENT * (1 + CORE_BONUS * self.executor.cores)
         cores_if_good = self.executor.cores if is_good else 0
         return self.fits, has_usual_heap, cores_if_good, score
 
@@ -188,6 +190,7 @@ def _evaluate(kinds: Counter[Capacity], driver_size: ProcessSize, executor_size:
     driver = _occupied(driver_size, "driver", explicit)
     executor = _occupied(executor_size, "executor", explicit)
     executors = _executors_beside(driver, executor, kinds)
+    client_executors = sum(kind.holds(executor) * number for kind, number in kinds.items())
     total_cores = sum(kind.cores * number for kind, number in kinds.items())
     total_mb = sum(kind.memory_mb * number for kind, number in kinds.items())
     return Plan(
@@ -196,6 +199,7 @@ def _evaluate(kinds: Counter[Capacity], driver_size: ProcessSize, executor_size:
         executors=executors,
         core_share=executors * executor.cores / total_cores,
         memory_share=executors * executor.memory_mb / total_mb,
+        client_core_share=client_executors * executor.cores / total_cores,
         smallest_job_share=max((driver.cores + executor.cores) / total_cores, (driver.memory_mb + executor.memory_mb) / total_mb),
         fits=executors > 0 and _survives_a_loss(driver, executor, kinds),
     )

@@ -597,12 +597,11 @@ def run_whole_jobs(bench: Bench, scratch: Path) -> None:
         bench.rows[f"tpch-{job}-ratio"] = Row("- relative to stock Spark", "times", median_bound=1.1)
         bench.rows[f"tpch-{job}-secure"] = Row("- with security, relative to without", "times")
     try:
-        for job, seconds in job_rows.rounds(scratch, bench.apache_runs):
+        for job, seconds in job_rows.rounds(scratch, bench.apache_runs, print_line):
             bench.rows[f"tpch-{job}"].apache.append(seconds["stock"])
             bench.rows[f"tpch-{job}"].sparkd.append(seconds["open"])
             bench.rows[f"tpch-{job}-ratio"].sparkd.append(seconds["open"] / seconds["stock"])
             bench.rows[f"tpch-{job}-secure"].sparkd.append(seconds["secure"] / seconds["open"])
-            print_line(f"  {job}: {', '.join(f'{name} {value:.1f} s' for name, value in seconds.items())}")
     except Exception as error:
         print(error, file=sys.stderr)
         bench.rows["tpch-etl"].failed = f"{type(error).__name__}: {first_line(error)}"

@@ -11,7 +11,7 @@ import json
 import subprocess
 import sys
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -132,7 +132,7 @@ def example(directory: Path, environ: Mapping[str, str], secure: bool) -> Iterat
         yield Variant(environ, {"spark.master": cluster.master_url, **properties, **shuffle, **(AUTH if secure else {})})
 
 
-def rounds(scratch: Path, count: int) -> Iterator[tuple[str, dict[str, float]]]:
+def rounds(scratch: Path, count: int, report: Callable[[str], None]) -> Iterator[tuple[str, dict[str, float]]]:
     """Yield each job of each round with its seconds on the variants "stock", "open" and "secure"."""
     archived = add_archive(linked_home(home_of("4.3"), scratch / "archived"))
     jobs = Jobs(scratch)
@@ -146,5 +146,9 @@ def rounds(scratch: Path, count: int) -> Iterator[tuple[str, dict[str, float]]]:
             jobs.run("small", variant)  # This starts the shuffle services, and fills the file cache.
         for _ in range(count):
             for job in TITLES:
-                yield job, {name: jobs.run(job, variant) for name, variant in variants}
+                seconds = {}
+                for name, variant in variants:
+                    seconds[name] = jobs.run(job, variant)
+                    report(f"  {job}, {name}: {seconds[name]:.1f} s")
+                yield job, seconds
             variants.reverse()
