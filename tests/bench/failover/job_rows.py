@@ -137,13 +137,17 @@ def rounds(scratch: Path, count: int, report: Callable[[str], None]) -> Iterator
     archived = add_archive(linked_home(home_of("4.3"), scratch / "archived"))
     jobs = Jobs(scratch)
     with contextlib.ExitStack() as stack:
-        variants = [
-            ("stock", stack.enter_context(stock(scratch / "stock"))),
-            ("open", stack.enter_context(example(scratch / "open", archived, secure=False))),
-            ("secure", stack.enter_context(example(scratch / "secure", archived, secure=True))),
-        ]
-        for _, variant in variants:
-            jobs.run("small", variant)  # This starts the shuffle services, and fills the file cache.
+        clusters = {
+            "stock": stock(scratch / "stock"),
+            "open": example(scratch / "open", archived, secure=False),
+            "secure": example(scratch / "secure", archived, secure=True),
+        }
+        variants = []
+        for name, cluster in clusters.items():
+            variant = stack.enter_context(cluster)
+            # The first job starts the shuffle service, which must take its port before the next cluster chooses free ports.
+            report(f"  warm-up, {name}: {jobs.run('small', variant):.1f} s")
+            variants.append((name, variant))
         for _ in range(count):
             for job in TITLES:
                 seconds = {}
