@@ -186,6 +186,10 @@ interop: tools-check-java-browser-haproxy-connectors ## Run applications of all 
 connectors: tools-check-java-connectors ## Test S3, Iceberg, Delta Lake, Kafka and PostgreSQL on a new secure lab (needs root and micromamba)
 	@$(stage) "Connectors-" pytest -v $(slowest) tests/connectors
 
+.PHONY: dead-host
+dead-host: tools-check ## Test the recipes for streams and scheduled jobs on a new secure lab that loses a host for good (needs root)
+	@$(stage) "Dead host-" pytest -v -s tests/dead_host
+
 .PHONY: differential
 differential: tools-check-java ## Compare Apache's Master with sparkd's core on 1,000 random event sequences (about 6 minutes)
 	@$(stage) "Differential test-" env SPARKD_DIFFERENTIAL=1000 pytest -q tests/integration/sparkd/test_differential.py

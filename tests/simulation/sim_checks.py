@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from sim_nodes import CORES, Running, Sim
+from sim_nodes import CORES, START_MS, Running, Sim
 from sim_timeouts import ServingTime
 
 from sparkd.coordination.batch import Put
@@ -38,6 +38,7 @@ class Request:
     open: bool = True  # the client is still retrying
     refused: bool = False  # the client stopped after a definite rejection
     kill_acknowledged: bool = False
+    has_disconnect_timeout: bool = False  # the client chose the option
 
 
 @dataclass
@@ -65,6 +66,7 @@ class Checks:
         self.sim.ensemble.applied = self.applied
         self.sim.began = self.began
         self.sim.ordered_to_end = self.ordered_to_end
+        self.sim.disconnected = self.disconnected
         real, checks = Worker._command, self
 
         async def command(worker: Worker, link: Any, message: Any) -> None:
@@ -195,10 +197,28 @@ class Checks:
             if other is new or earlier in self.given_up:
                 continue
             if other.ref.owner == new.ref.owner:
-                if "retries" in description:
+                if "retries" in description or "disconnect_timeout_s" in description:
                     self.sim.runtime.fail(f"two live attempts: {other.ref} and {new.ref}")
-            elif description.get("exclusive", "") == self.drivers[other.ref.owner]["description"].get("exclusive"):
+                continue
+            same_name = description.get("exclusive", "") == self.drivers[other.ref.owner]["description"].get("exclusive")
+            if same_name and not self._overlap_was_accepted(self.drivers[earlier]):
                 self.sim.runtime.fail(f"two holders of one exclusive name: {other.ref} and {new.ref}")
+
+    def _overlap_was_accepted(self, record: dict[str, Any]) -> bool:
+        """Return whether a stream that accepts overlaps was replaced by another such stream."""
+        name = record["description"]["exclusive"]
+        later = [one for one in self.drivers.values() if one["number"] > record["number"] and one["description"].get("exclusive") == name]
+        return accepts_overlap(record) and any(map(accepts_overlap, later))
+
+    def disconnected(self, running: Running) -> None:
+        """Check that a disconnect timeout that the user did not choose expires only after the job's timeout."""
+        self.sim.counts["disconnected"] += 1
+        record = self.drivers[running.ref.owner]
+        description = record["description"]
+        if not self.requests[description["name"]].has_disconnect_timeout:
+            age_s = self.sim.runtime.time - (record["submitted_ms"] - START_MS) / 1000
+            if age_s < description["timeout_s"]:
+                self.sim.runtime.fail(f"{running.ref} was stopped before its timeout")
 
     def _cores(self, ref: ProcessRef) -> int:
         if ref.kind == "executor":
@@ -263,11 +283,16 @@ class Checks:
             return False
         if not all(ApplicationState(record["state"]).final for record in self.apps.values()):
             return False
-        if any(one["end"] == "unconfirmed" for record in self.drivers.values() for one in record.get("past", ()) if "end" in one):
+        if any(map(self._awaits_confirmation, self.drivers.values())):
             return False
         return all(final(record["state"]) for record in self.drivers.values()) and not any(
             request.open for request in self.requests.values()
         )
+
+    def _awaits_confirmation(self, record: dict[str, Any]) -> bool:
+        """Return whether a driver has an unconfirmed attempt. Only a plain stream may keep one, on a host that never returns."""
+        exempt = {host.name for host in self.sim.hosts if host.gone and accepts_overlap(record)}
+        return any(one.get("end") == "unconfirmed" and one.get("host") not in exempt for one in record.get("past", ()))
 
     def end(self) -> None:
         fail = self.sim.runtime.fail
@@ -304,20 +329,27 @@ class Checks:
         for driver_id, record in self.drivers.items():
             supervised = record["description"].get("supervise", False)
             retries = record["description"].get("retries")
-            if not supervised and retries is None and total[driver_id] > 1:
+            may_repeat = self.requests[record["description"]["name"]].has_disconnect_timeout
+            if not supervised and retries is None and not may_repeat and total[driver_id] > 1:
                 fail(f"{driver_id} is not supervised and was started {total[driver_id]} times")
             runs = [one for host in self.sim.hosts for one in host.runs.values() if one.ref.owner == driver_id]
             if retries is not None and sum(bool(one.exit.code) and not one.exit.killed for one in runs) > retries + 1:
                 fail(f"{driver_id} failed more often than its {retries} retries allow")
             self.sim.counts["job timed out"] += "timed_out" in record
             self.sim.counts["replaced"] += "replacement" in record.get("killed_by", "")
-            if any(one.get("end") == "unconfirmed" for one in record.get("past", ())):
-                fail(f"{driver_id} has an unconfirmed attempt although all workers are back: {record}")
+            self.sim.counts["given up"] += any(one.get("end") == "given up" for one in record.get("past", ()))
+            if self._awaits_confirmation(record):
+                fail(f"{driver_id} is stuck with an unconfirmed attempt: {record}")
             if record["state"] == "FINISHED" and not any(ref.owner == driver_id for ref in ended_well):
                 fail(f"{driver_id} is FINISHED but never exited successfully")
         for ref in places:
             if ref.owner not in self.drivers and f"{ref.owner}.{ref.number}" not in self.executors.keys() | self.gone:
                 fail(f"{ref} ran and is not in the store")
+
+
+def accepts_overlap(record: dict[str, Any]) -> bool:
+    description = record["description"]
+    return description.get("supervise", False) and "disconnect_timeout_s" not in description
 
 
 def backs_off(record: dict[str, Any]) -> bool:
@@ -329,9 +361,8 @@ def backs_off(record: dict[str, Any]) -> bool:
 def keeps_capacity(record: dict[str, Any]) -> bool:
     """Return whether the driver waits for a predecessor or a back-off, and then starts in its reserved capacity."""
     description = record["description"]
-    return (
-        "backoff_s" in record or description.get("replace") or ("past" in record and not {"retries", "exclusive"}.isdisjoint(description))
-    )
+    is_serial = not {"retries", "exclusive", "disconnect_timeout_s"}.isdisjoint(description)
+    return "backoff_s" in record or description.get("replace") or ("past" in record and is_serial)
 
 
 def shape(record: dict[str, Any]) -> tuple[int, int]:

@@ -9,6 +9,7 @@ import shutil
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from dataclasses import asdict
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, Literal
@@ -20,18 +21,19 @@ from sim_runtime import End, Process, Runtime, connection
 
 from sparkd.coordination import epoch as marks
 from sparkd.coordination.api import MasterAddress
+from sparkd.core import job_options
 from sparkd.core.states import MasterStatus
 from sparkd.core.values import Now, Policy, ProcessRef, Queue
 from sparkd.master import daemon as master_module
 from sparkd.master import pipeline, term
 from sparkd.master.daemon import Master
-from sparkd.processes import maintenance, pool, prepare, scratch
+from sparkd.processes import contact, maintenance, pool, prepare, scratch, shim
 from sparkd.processes.control_dir import where
 from sparkd.processes.files import Layout
 from sparkd.processes.host_health import HostHealth
 from sparkd.processes.journal import Journal
-from sparkd.processes.runs import NEVER, ShimSpec
-from sparkd.processes.supervise import NEVER_STARTED, Exit
+from sparkd.processes.runs import NEVER, DisconnectTimeout, ShimSpec
+from sparkd.processes.supervise import DISCONNECTED, NEVER_STARTED, UNWRITABLE, Exit
 from sparkd.rpc import master_links as worker_links
 from sparkd.rpc.control import ConnectionLost, ControlError
 from sparkd.rpc.messages import Message
@@ -43,6 +45,8 @@ from sparkd.worker.daemon import Worker
 
 WORKER_TIMEOUT_S = 6.0
 HEARTBEAT_S = 1.5
+DISCONNECT_TIMEOUT_S = 9.0
+START_MS = 1_700_000_000_000
 CORES = 4  # per host
 SECRET = b"secret of the simulation"
 Start = tuple[ProcessRef, int]  # a process and its run number
@@ -66,6 +70,7 @@ class Sim:
         self.starts: dict[Start, list[str]] = defaultdict(list)
         self.began: Callable[[Running], None] = lambda running: None  # called when a process starts
         self.ordered_to_end: Callable[[Running], None] = lambda running: None  # called when a worker kills a process
+        self.disconnected: Callable[[Running], None] = lambda running: None  # called when a shim enforces a disconnect timeout
         self.counts: Counter[str] = Counter()
 
     @property
@@ -122,7 +127,7 @@ class Sim:
             return runtime.time
 
         def now() -> Now:
-            return Now(1_700_000_000_000 + int(runtime.time * 1000), runtime.time)
+            return Now(START_MS + int(runtime.time * 1000), runtime.time)
 
         sim = self
 
@@ -141,6 +146,10 @@ class Sim:
             stack.enter_context(mock.patch.object(pool, "ShimLauncher", SimPreforkedShim))
             stack.enter_context(mock.patch.object(pool, "restore_live_shims", lambda _: frozenset()))  # no files are deleted here
             stack.enter_context(mock.patch.object(pool.survivors, "kill", lambda *_: []))  # a simulated run is one process
+            stack.enter_context(mock.patch.object(contact, "boot_s", boot_s))
+            stack.enter_context(mock.patch.object(contact, "memory_directory", lambda: self.directory))
+            stack.enter_context(mock.patch.object(shim, "time", SimpleNamespace(CLOCK_BOOTTIME=0, clock_gettime=lambda _: runtime.time)))
+            stack.enter_context(mock.patch.multiple(job_options, MIN_DISCONNECT_TIMEOUT_S=DISCONNECT_TIMEOUT_S, MIN_DISCONNECT_FAILOVERS=1))
             stack.enter_context(mock.patch.object(master_module, "Gateway", SimGateway))
             stack.enter_context(mock.patch.object(spark_applications, "random", runtime.random))
             clock = SimpleNamespace(monotonic=boot_s, time=lambda: now().wall_ms / 1000)
@@ -333,6 +342,7 @@ class Host:
         self.worker: Worker | None = None
         self.directory = sim.directory / name
         self.boot = 0
+        self.gone = False  # the host never starts again
         self.full = False
         self.was_emptied = False  # an operator requested that all its processes be killed
         self.broken = False  # every launch fails
@@ -345,7 +355,7 @@ class Host:
         return self.process is not None and not self.process.dead
 
     def start(self) -> None:
-        if self.up:
+        if self.up or self.gone:
             return
         self.let_go()
         runtime = self.sim.runtime
@@ -429,16 +439,36 @@ class Running:
         self.ref = ProcessRef(KIND[attempt[0]], owner, int(attempt[1:]))
         self.run = int(run.partition("-")[0])
 
-    def begin(self, seconds: float, code: int) -> None:
+    def begin(self, seconds: float, code: int, timeout: DisconnectTimeout | None) -> None:
         """Simulate the shim: take the lock and start the command, unless the run has been abandoned."""
         runtime = self.host.sim.runtime
         if self.state != "coming" or self.boot != self.host.boot:
+            return
+        deadline = shim.DisconnectDeadline(**asdict(timeout)) if timeout else None
+        if deadline is not None and deadline.has_expired():
+            self._over()
+            self.exit = Exit(error="the disconnect timeout expired before the start", error_code=UNWRITABLE)
             return
         self.state, self.began = "runs", runtime.time
         self.host.sim.starts[self.ref, self.run].append(self.host.name)
         self.host.sim.began(self)
         runtime.note(f"{self.host.name} starts {self.ref} run {self.run}")
         runtime.after(seconds, lambda: self.end(code))
+        if deadline is not None:
+            self.enforce(deadline)
+
+    def enforce(self, deadline: shim.DisconnectDeadline) -> None:
+        """Simulate the shim's thread, which also runs while the worker is paused or dead."""
+        sim = self.host.sim
+        if self.state != "runs":
+            return
+        if not deadline.has_expired():
+            sim.runtime.after(shim.CONTACT_POLL_S, lambda: self.enforce(deadline))
+            return
+        sim.runtime.note(f"{self.host.name} kills {self.ref} after its disconnect timeout")
+        sim.disconnected(self)
+        self._over()
+        self.exit = Exit(lost=DISCONNECTED, started_ms=int(self.began * 1000))
 
     def end(self, code: int, killed: bool = False) -> None:
         if self.state == "runs" and self.boot == self.host.boot:
@@ -493,7 +523,7 @@ class Run:
         _, seconds, *codes = order.argv
         code = int(codes[min(running.run + running.ref.number - 1, len(codes)) - 1])
         runtime = self.sim.runtime
-        runtime.after(1e-3 + runtime.lag(0.1), lambda: running.begin(float(seconds), code))
+        runtime.after(1e-3 + runtime.lag(0.1), lambda: running.begin(float(seconds), code, order.disconnect_timeout))
         while running.state == "coming":
             await asyncio.sleep(0.02)
         return None if running.state != "buried" else Exit(error="marked as killed")

@@ -12,7 +12,7 @@ from unittest import mock
 
 from sim_apps import App
 from sim_checks import Checks, Request
-from sim_nodes import WORKER_TIMEOUT_S, Host, MasterNode, Sim, clean
+from sim_nodes import DISCONNECT_TIMEOUT_S, WORKER_TIMEOUT_S, Host, MasterNode, Sim, clean
 from sim_runtime import End
 
 from sparkd.core.effects import Answer
@@ -250,6 +250,9 @@ class Scenario:
             argv = ("job", "12", *argv[2:])
         if chance.random() < 0.2:
             options["timeout_s"] = 0.5 + 8 * chance.random()
+        if chance.random() < 0.2:
+            options["disconnect_timeout_s"] = DISCONNECT_TIMEOUT_S
+            request.has_disconnect_timeout = True
         if self.sim.policy.users_take_turns:
             options["submitted_by"] = "aab"[len(self.checks.requests) % 3]
         self._ask(request, DriverDescription("command", name, argv, cores=chance.choice((1, 1, 2)), memory_mb=128, **options))

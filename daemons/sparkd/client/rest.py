@@ -468,7 +468,7 @@ class Client:
     ) -> str:
         """Submit a driver and return its id. Repeating a request id does not create a second driver.
 
-        description: the driver, with optional job options: retries, exclusive, replace, timeout_s and grace_s (see docs/streams.md).
+        description: the driver, with optional job options, such as retries, exclusive and timeout_s (see docs/streams.md).
         on_existing: called if the leader reports that the request id was used before. Its arguments are the existing driver's id, and its
         submission time in Unix milliseconds or None.
         cancelled: checked before each attempt. If it returns true and the submission cannot have been stored, Cancelled is raised.
@@ -481,7 +481,7 @@ class Client:
                 body = self.call("POST", "/drivers", {"description": description, "request_id": request_id}, cancelled=cancelled)
         except Refused as error:
             if error.status == 400 and (
-                option := re.match(r"description\.(retries|exclusive|replace|timeout_s|grace_s): unknown", str(error))
+                option := re.match(r"description\.(retries|exclusive|replace|timeout_s|grace_s|disconnect_timeout_s): unknown", str(error))
             ):
                 raise Refused(
                     400, error.body, f"The leader runs an older sparkd without the option {option[1]}. Upgrade it first."
@@ -526,6 +526,15 @@ class Client:
     def kill(self, driver_id: str, give_up: bool = False) -> str:
         """Kill a driver and return the leader's message."""
         return str(self.call("POST", f"/drivers/{_quoted(driver_id)}/kill", {"give_up": give_up})["message"])
+
+    def give_up_lost_attempts(self, driver_id: str) -> str:
+        """Treat a driver's attempts on DEAD workers as ended, and return the leader's message. A running attempt continues."""
+        try:
+            return str(self.call("POST", f"/drivers/{_quoted(driver_id)}/kill", {"lost_attempts": True})["message"])
+        except Refused as error:
+            if error.status == 400 and str(error).startswith("lost_attempts: unknown"):
+                raise Refused(400, error.body, "The leader runs an older sparkd without --lost-attempts. Upgrade it first.") from None
+            raise
 
     def kill_application(self, app_id: str) -> str:
         """Kill an application and its executors, and return the leader's message."""

@@ -12,14 +12,20 @@ from .common import UsageError, count, seconds
 def add_options(options: argparse.ArgumentParser) -> None:
     """Add the job options."""
     add = options.add_argument_group("streams and scheduled jobs").add_argument
-    add(
-        "--retries", type=count(0, job_options.MAX_RETRIES), metavar="N", help="retry a failed driver up to N times; attempts never overlap"
-    )
-    add("--exclusive", metavar="NAME", help="fail if another of your drivers with this exclusive name may still be running")
+    about = "retry a failed driver up to N times; attempts never overlap. Even with 0, a drain or a worker's shutdown runs the job again"
+    add("--retries", type=count(0, job_options.MAX_RETRIES), metavar="N", help=about)
+    about = "fail if another driver with this name may still be running. All users share the names, except with separate users"
+    add("--exclusive", metavar="NAME", help=about)
     add("--replace", action="store_true", default=None, help="with --exclusive: stop that driver gracefully, and then start this one")
     add("--timeout", dest="timeout_s", type=seconds, metavar="TIME", help="stop the job this long after its submission, such as 90m")
     about = "time from SIGTERM to SIGKILL when the driver is stopped (default: the worker's setting, normally 10s)"
     add("--grace-period", dest="grace_s", type=seconds, metavar="TIME", help=about)
+    about = (
+        "kill the driver if its worker has had no leader for this long, such as 2m, and then run the job again without an overlap. "
+        "This recovers from a dead host, but also interrupts the job during a longer outage of all masters "
+        f"(minimum: {job_options.MIN_DISCONNECT_TIMEOUT_S:g}s)"
+    )
+    add("--disconnect-timeout", dest="disconnect_timeout_s", type=seconds, metavar="TIME", help=about)
 
 
 def fields(args: argparse.Namespace) -> dict[str, object]:

@@ -232,6 +232,8 @@ def _matching(rows: Sequence[Mapping[str, Any]], args: argparse.Namespace) -> li
 def _selected_ids(client: Client, args: argparse.Namespace) -> list[str]:
     """Return the matching active drivers and client-mode applications. Waiting work comes first, so that it cannot take freed capacity."""
     state = _state(args)
+    if args.lost_attempts:
+        return [row["id"] for row in _matching(client.drivers(state), args) if row["state"] == "UNKNOWN" or row.get("unconfirmed_attempts")]
     rows = [*client.drivers(state), *(row for row in client.applications(state) if not row.get("driver"))]
     active = [row for row in _matching(rows, args) if row["state"] not in ("FINISHED", "FAILED", "KILLED", "ERROR")]
     return [row["id"] for row in sorted(active, key=lambda row: row["state"] in ("RUNNING", "UNKNOWN"))]
@@ -242,11 +244,19 @@ def kill(argv: list[str]) -> int:
     options = parser("kill", "Kill drivers or applications. `sparkd list` takes the same filters, and shows when they have terminated.")
     options.add_argument("ids", nargs="*", metavar="ID", help="driver or application id")
     _add_filters(options)
-    options.add_argument(
+    lost = options.add_argument_group("lost attempts", "Use these options only if you know that the lost attempts are not running.")
+    choice = lost.add_mutually_exclusive_group()
+    choice.add_argument(
+        "--lost-attempts",
+        action="store_true",
+        help="only treat a driver's attempts on DEAD workers as ended. A running attempt continues. If the current attempt is lost, "
+        "the job runs again with --supervise, --disconnect-timeout or a remaining retry",
+    )
+    choice.add_argument(
         "--give-up",
         action="store_true",
-        help="treat a driver's attempts on unreachable workers as ended, which starts its next retry or releases its exclusive name; "
-        "use only if you know that they are not running",
+        help="kill the driver, including a running attempt, and treat its attempts on unreachable workers as ended. "
+        "The job runs again only if its current attempt is unreachable and a retry remains",
     )
     add_client(options)
     args = options.parse_args(argv)
@@ -259,7 +269,8 @@ def kill(argv: list[str]) -> int:
     answers, failed = {}, False
     for entity in args.ids or _selected_ids(client, args):
         try:
-            answers[entity] = {"ok": True, "message": _kill(client, entity, args.give_up)}
+            message = client.give_up_lost_attempts(entity) if args.lost_attempts else _kill(client, entity, args.give_up)
+            answers[entity] = {"ok": True, "message": message}
         except Refused as refusal:
             if refusal.status in (401, 403):
                 raise
@@ -270,7 +281,7 @@ def kill(argv: list[str]) -> int:
     if args.json:
         print_json(answers)
     elif not answers:
-        print("no active driver or client-mode application matches")
+        print("no driver with a lost attempt matches" if args.lost_attempts else "no active driver or client-mode application matches")
     return 1 if failed else 0
 
 

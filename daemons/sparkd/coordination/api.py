@@ -66,6 +66,7 @@ class MasterAddress:
     older: bool = field(default=False, compare=False, repr=False, metadata={"stored": False})  # The master lacks the job options.
     # The master cannot add the cluster's defaults to a submission.
     lacks_defaults: bool = field(default=False, compare=False, repr=False, metadata={"stored": False})
+    lacks_disconnect_timeouts: bool = field(default=False, compare=False, repr=False, metadata={"stored": False})
 
     @property
     def url(self) -> str:

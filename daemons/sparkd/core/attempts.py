@@ -1,7 +1,7 @@
 """Tracks the past attempts of drivers, and decides what a queued attempt must wait for.
 
-An attempt is unconfirmed if the leader has replaced it, or has ended its driver, before its worker reported its exit. Only such a report or
-an operator resolves the attempt. A timeout cannot, because an unreachable worker may still run it.
+An attempt is unconfirmed if the leader has replaced it, or has ended its driver, before its worker reported its exit.
+An unreachable worker may still run the attempt, so time alone resolves it only if the job has a disconnect timeout (see lost_attempts.py).
 """
 
 from __future__ import annotations
@@ -10,11 +10,13 @@ from .effects import EndProcess
 from .entities import Application, Attempt, Driver, Worker
 from .events import LogsSaved
 from .state import ClusterState, job_key
-from .states import WorkerState
+from .states import DriverState, WorkerState
 from .values import ApplicationDescription, Now, ProcessRef, ProcessReport
 
 #: A record keeps the first past attempt, this many of the last ones, and all that are unconfirmed.
 KEPT = 30
+#: The kind of the timer at which the leader gives up an attempt that has a disconnect timeout.
+DISCONNECT_TIMER = "disconnect"
 
 
 def record(cluster: ClusterState, driver: Driver, ended: bool) -> None:
@@ -41,8 +43,14 @@ def _confirm(cluster: ClusterState, driver: Driver, attempt: Attempt, worker: Wo
 def report(cluster: ClusterState, worker: Worker, process: ProcessReport) -> None:
     """Confirm the end of a past attempt if this report shows its exit."""
     driver = cluster.find_driver(process.ref.owner)
-    if driver is not None and process.state != "RUNNING" and (attempt := driver.past_attempt(process.ref.number)) and attempt.end:
+    attempt = driver.past_attempt(process.ref.number) if driver is not None else None
+    if driver is None or attempt is None or not attempt.end:
+        return
+    if process.state != "RUNNING":
         _confirm(cluster, driver, attempt, worker)
+    elif attempt.worker_id != worker.id:  # The worker has a new id, and the attempt must not count as lost with the old id.
+        attempt.worker_id = worker.id
+        _changed(cluster, driver)
 
 
 def reconcile(cluster: ClusterState, worker: Worker, reported: set[ProcessRef]) -> None:
@@ -58,11 +66,36 @@ def reconcile(cluster: ClusterState, worker: Worker, reported: set[ProcessRef]) 
         cluster.index_driver(driver)
 
 
-def give_up(cluster: ClusterState, driver: Driver) -> None:
-    """Treat a driver's unconfirmed attempts as ended, at an operator's request."""
+def give_up(cluster: ClusterState, driver: Driver, number: int | None = None) -> None:
+    """Treat the unconfirmed attempt with this number as ended. The default is all unconfirmed attempts."""
     for attempt in driver.unconfirmed:
-        attempt.end = "given up"
-        _changed(cluster, driver)
+        if number in (None, attempt.number):
+            attempt.end = "given up"
+            _changed(cluster, driver)
+
+
+def lost(cluster: ClusterState, driver: Driver) -> list[int]:
+    """Return the numbers of a driver's attempts that may still be running on a worker that is DEAD or no longer listed."""
+    numbers = []
+    for number, worker_id in driver.open_attempts.items():
+        worker = cluster.workers.get(worker_id)
+        if worker is None or worker.state is WorkerState.DEAD:
+            numbers.append(number)
+    return numbers
+
+
+def count_blocked_names(cluster: ClusterState) -> int:
+    """Return the number of exclusive names under which no job can run until a lost attempt is resolved.
+
+    A stream that has recovered beside its lost attempt counts only while a replacement waits.
+    """
+    count = 0
+    for holders in cluster.names.values():
+        holder = next(iter(holders.values()))
+        has_recovered = holder.description.supervise and not holder.state.final and holder.state is not DriverState.UNKNOWN
+        if lost(cluster, holder) and (len(holders) > 1 or not has_recovered):
+            count += 1
+    return count
 
 
 def logs_saved(cluster: ClusterState, event: LogsSaved) -> None:
@@ -104,6 +137,8 @@ def obstacle(cluster: ClusterState, driver: Driver) -> str:
     """Return what must end before a queued driver may start, or ""."""
     if (holders := cluster.holders(driver)) and holders[0] is not driver:
         return f"{holders[0].id}, which holds its exclusive name"
+    if driver.unconfirmed and driver.description.disconnect_timeout_s is not None:
+        return "its previous attempt"
     if driver.backoff_s and any(cluster.is_connected(one.worker_id) for one in driver.unconfirmed):
         return "its previous attempt"
     if not driver.description.serial:
@@ -127,8 +162,21 @@ def warning(driver: Driver) -> str:
     if driver.description.exclusive:
         text += f" Until then, the name {driver.description.exclusive!r} stays in use."
     if driver.state.final or driver.kill_requested:
-        text += f" If you are sure that the attempt has ended, run `sparkd kill --give-up {driver.id}`."
-    return text
+        return f"{text} {give_up_advice(driver)}"
+    return f"{text} If you are sure that the attempt has ended, run `sparkd kill --lost-attempts {driver.id}`, which lets the job continue."
+
+
+def give_up_advice(driver: Driver) -> str:
+    """Return the sentences about `sparkd kill --give-up`, which say whether the job then runs again."""
+    description = driver.description
+    automatic = ""
+    if description.disconnect_timeout_s is not None and not driver.doubt:
+        automatic = f"The leader gives up the attempt {description.disconnect_timeout_s:.10g} s after its worker's last heartbeat"
+        automatic += ", and the job then runs again. " if description.repeatable and driver.is_wanted else ". "
+    advice = f"{automatic}If you are sure that the attempt has ended, run `sparkd kill --give-up {driver.id}`."
+    if driver.may_retry and not driver.state.final:
+        return f"{advice} That runs the job again; to prevent it, run `sparkd kill {driver.id}` first."
+    return f"{advice} After that command, the job does not run again."
 
 
 def holder_warning(cluster: ClusterState, driver: Driver) -> str:
@@ -137,10 +185,12 @@ def holder_warning(cluster: ClusterState, driver: Driver) -> str:
     if holder is driver:
         return ""
     if holder.state.final or holder.state.queued or cluster.is_connected(holder.worker_id):
-        return warning(holder)
-    return (
-        f"The worker of {holder.id} is not responding. If you are sure that the driver has ended, run `sparkd kill --give-up {holder.id}`."
-    )
+        text = warning(holder)
+    else:
+        text = f"The worker of {holder.id} is not responding. {give_up_advice(holder)}"
+    if text and driver.description.replace and holder.is_wanted:
+        return f"{holder.id} is not replaced yet, because its replacement could not start. {text}"
+    return text
 
 
 def explain(cluster: ClusterState, driver: Driver, now: Now) -> list[str]:

@@ -12,6 +12,7 @@ from . import (
     drivers,
     events,
     explain,
+    lost_attempts,
     recovery,
     revocations,
     stale_restore,
@@ -84,6 +85,8 @@ class Cluster:
                 workers.decommissioned(state, event, now)
             case events.KillDriver():
                 drivers.kill(state, event, now)
+            case events.GiveUpLostAttempts():
+                lost_attempts.give_up(state, event, now)
             case events.LaunchWithheld():
                 workers.withheld(state, event, now)
             case events.LogsSaved():
@@ -147,6 +150,8 @@ class Cluster:
             drivers.enqueue(self._state, self._state.drivers[entity_id], now)
         elif kind == "timeout":
             drivers.time_out(self._state, entity_id, now)
+        elif kind == attempts.DISCONNECT_TIMER:
+            lost_attempts.expire(self._state, entity_id, number, now)
 
     def _schedule(self, now: Now) -> None:
         """Launch what fits. When nothing more can start, reserve capacity for the requests that have waited."""
@@ -280,6 +285,11 @@ class Cluster:
     def waiting_count(self) -> int:
         """Number of queued drivers."""
         return len(self._state.driver_queue)
+
+    @property
+    def blocked_names(self) -> int:
+        """The number of exclusive names that a lost attempt blocks."""
+        return attempts.count_blocked_names(self._state)
 
     def unconfirmed(self) -> tuple[int, int]:
         """Return how many workers and applications have not responded to this leader yet. Recovery is complete when both are 0."""

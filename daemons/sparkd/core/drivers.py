@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import deque
 from dataclasses import replace
 
-from . import applications, attempts, backoff, crash_loop, ids, job_options, limits, memory_limits, stale_restore, uploads
+from . import applications, attempts, backoff, crash_loop, ids, job_options, limits, memory_limits, replacement, stale_restore, uploads
 from .bulk import take
 from .effects import Answer, EndProcess, LaunchDriver
 from .entities import Driver, Worker, shortened
@@ -88,11 +88,8 @@ def submit(cluster: ClusterState, event: SubmitDriver, now: Now) -> None:
         advice = attempts.holder_warning(cluster, driver) or "Wait until it has ended, or pass --replace to stop it."
         cluster.effect(Answer(event.token, False, f"{why} {advice}", holders[0].id))
         return
-    cores, memory_mb = driver.shape
-    fits = (worker.info.cores >= cores and worker.info.memory_mb >= memory_mb for worker in cluster.workers.values())
-    if any(one.state is DriverState.RUNNING for one in holders) and not any(fits):
+    if any(one.state is DriverState.RUNNING for one in holders) and (why := replacement.size_problem(cluster, driver)):
         cluster.counters["refused_submissions"] += 1
-        why = f"No worker has {cores} cores and {memory_mb} MiB, so the running driver was not replaced. Lower --cores or --memory."
         cluster.effect(Answer(event.token, False, why))
         return
     why = limits.admit_driver(cluster, driver, now)
@@ -118,13 +115,45 @@ def submit(cluster: ClusterState, event: SubmitDriver, now: Now) -> None:
 def enqueue(cluster: ClusterState, driver: Driver, now: Now) -> None:
     """Stop the drivers that a queued driver replaces, and make it schedulable unless it must wait for other processes."""
     for other in cluster.holders(driver):
-        if other.number < driver.number and not other.state.final and not other.kill_requested:
-            other.killed_by = f"its replacement {driver.id}"
-            _request_kill(cluster, other, now, f"replaced by {driver.id}")
+        if other.number < driver.number:
+            _replace(cluster, other, driver, now)
     if attempts.obstacle(cluster, driver):
         cluster.enqueue(driver, now.boot_s + OBSTACLE_POLL_S)
     else:
         wake(cluster, driver.id)
+
+
+def _replace(cluster: ClusterState, holder: Driver, successor: Driver, now: Now) -> None:
+    """Stop the holder of an exclusive name, unless its successor could then not start."""
+    may_overlap = replacement.may_overlap(holder, successor)
+    if not holder.state.final and not holder.kill_requested and not replacement.must_continue(cluster, holder, may_overlap):
+        holder.killed_by = f"its replacement {successor.id}"
+        _request_kill(cluster, holder, now, f"replaced by {successor.id}")
+    if may_overlap:
+        for number in attempts.lost(cluster, holder):
+            give_up_attempt(cluster, holder, number, now, f"replaced by {successor.id} while its worker was DEAD")
+
+
+def give_up_attempt(cluster: ClusterState, driver: Driver, number: int, now: Now, cause: str) -> None:
+    """Treat a lost attempt as ended. If it is the current attempt, start the next attempt or complete the driver."""
+    if number == driver.attempt and not driver.state.final:
+        _note_expired_timeout(driver, now)
+        if driver.is_wanted and (driver.description.supervise or driver.description.repeatable):
+            relaunch(cluster, driver, now, cause, ended=False)
+        elif driver.is_wanted and driver.may_retry:
+            _retry(cluster, driver, now, cause, ended=False)
+        else:
+            _end(cluster, driver, DriverEvent.GIVE_UP, now, cause, cause, ended=False)
+    else:
+        cluster.note(f"driver {driver.id}", driver.state, driver.state, f"attempt {number} is given up: {cause}")
+    attempts.give_up(cluster, driver, number)
+
+
+def _note_expired_timeout(driver: Driver, now: Now) -> None:
+    """Mark a driver as timed out before its timer fires, so that no attempt starts after the timeout."""
+    timeout_s = driver.description.timeout_s
+    if timeout_s and now.wall_ms >= driver.submitted_ms + 1000 * timeout_s:
+        driver.timed_out = True
 
 
 def _set_timeout(cluster: ClusterState, driver: Driver, now: Now, least_s: float = 0.0) -> None:
@@ -181,7 +210,8 @@ def kill(cluster: ClusterState, event: KillDriver, now: Now) -> None:
     if not driver.state.final:
         ok, message = True, _kill_active(cluster, driver, event, now)
     elif event.give_up and any(attempt.end for attempt in driver.past):
-        ok, message = True, f"The remaining attempts of {driver.id} are given up; a worker that reconnects kills any remaining process"
+        ok, message = True, f"The remaining attempts of {driver.id} are given up, and the job does not run again"
+        message += "; a worker that reconnects kills any remaining process"
     else:
         ok, message = False, f"Driver {driver.id} is already {driver.state}" if driver.unconfirmed else NO_SUCH_DRIVER.format(driver.id)
     if event.give_up:
@@ -203,10 +233,11 @@ def _kill_active(cluster: ClusterState, driver: Driver, event: KillDriver, now: 
     if unreachable and event.give_up:
         reason = f"marked as killed by an operator because {its_worker} did not respond"
         _end(cluster, driver, DriverEvent.GIVE_UP, now, reason, reason, ended=False)
-        return f"{driver.id} is marked as killed; if {its_worker} reconnects, it kills any remaining process"
+        return f"{driver.id} is marked as killed, and does not run again; if {its_worker} reconnects, it kills any remaining process"
     _request_kill(cluster, driver, now, event.why)
     delay = f"; {its_worker} is not responding and will receive the request when it reconnects" if unreachable else ""
-    return f"Kill request for {driver.id} submitted{delay}"
+    outlook = "; the job does not run again" if event.give_up else ""
+    return f"Kill request for {driver.id} submitted{delay}{outlook}"
 
 
 def kill_all(cluster: ClusterState, event: KillAllDrivers, now: Now) -> None:
@@ -310,7 +341,11 @@ def _report_current_attempt(
         driver.resources = process.resources
         cluster.touch("driver", driver.id)
     if event is DriverEvent.LOST_SUPERVISED:
-        if (driver.description.supervise or (process.evicted and driver.description.retries is not None)) and not driver.kill_requested:
+        description = driver.description
+        if process.evicted:
+            _note_expired_timeout(driver, now)
+        may_move = process.evicted and (description.retries is not None or description.repeatable)
+        if driver.is_wanted and (description.supervise or may_move):
             relaunch(cluster, driver, now, f"worker {worker.id} cannot continue running it: {process.message}")
             return
         event = DriverEvent.KILLED if driver.kill_requested else DriverEvent.FAILED
@@ -420,8 +455,8 @@ def _end(cluster: ClusterState, driver: Driver, event: DriverEvent, now: Now, me
 def lose(cluster: ClusterState, driver: Driver, now: Now, cause: str, ended: bool = False) -> None:
     """Handle a driver whose worker was lost or no longer reports the driver.
 
-    A supervised driver is relaunched, unless a kill request is pending or its state is uncertain after a snapshot restore. Other drivers
-    become UNKNOWN, because they may still be running.
+    A supervised driver is relaunched, unless a kill request is pending, it must wait for its disconnect timeout, or its state is uncertain
+    after a snapshot restore. Other drivers become UNKNOWN, because they may still be running.
 
     ended: the process has certainly exited, but its result is lost. An unsupervised driver then becomes ERROR, as with Apache's Master.
     """
@@ -431,7 +466,8 @@ def lose(cluster: ClusterState, driver: Driver, now: Now, cause: str, ended: boo
     if driver.doubt:
         _mark_unknown(cluster, driver, now, cause)
         return
-    if driver.description.supervise and not driver.kill_requested:
+    may_start = ended or driver.description.disconnect_timeout_s is None
+    if driver.description.supervise and not driver.kill_requested and may_start:
         relaunch(cluster, driver, now, cause, ended=ended)
         return
     if ended and driver.may_retry:
@@ -452,7 +488,12 @@ def _mark_unknown(cluster: ClusterState, driver: Driver, now: Now, cause: str) -
     if driver.state is DriverState.UNKNOWN:
         return
     cluster.move_driver(driver, DriverEvent.LOST, now, cause)
-    driver.message = f"{cause}; the state stays UNKNOWN until the worker responds or an operator runs `sparkd kill --give-up`"
+    if driver.description.disconnect_timeout_s is not None and not driver.doubt:
+        other_end = "the job's disconnect timeout expires"
+    else:
+        effect = "runs the job again unless it was killed" if driver.may_retry else "ends the job"
+        other_end = f"an operator runs `sparkd kill --give-up`, which {effect}"
+    driver.message = f"{cause}; the state stays UNKNOWN until the worker responds or {other_end}"
     cluster.touch("driver", driver.id)
 
 

@@ -83,10 +83,14 @@ class ReregisterWorker:
 
 @dataclass(frozen=True, slots=True)
 class AckJournal:
-    """Acknowledge that the leader has stored a worker's process reports up to number `seq`, so the worker may delete them."""
+    """Acknowledge that the leader has stored a worker's process reports up to number `seq`, so the worker may delete them.
+
+    With `sent_s`, this is instead the echo of a heartbeat, and `seq` is 0.
+    """
 
     worker_id: str
     seq: int
+    sent_s: float | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -40,6 +40,10 @@ FETCH = "fetch"
 JOB_OPTIONS = "job-options"
 #: The feature of a master or worker that adds the cluster's defaults to drivers. Such a worker also supports job options.
 DEFAULTS = "defaults"
+#: The feature of a master or worker that supports disconnect timeouts (see lost_attempts.py). Such a worker also supports the defaults.
+DISCONNECT_TIMEOUTS = "disconnect-timeouts"
+#: The features that a standby of this release announces.
+MASTER_FEATURES = (JOB_OPTIONS, DEFAULTS, DISCONNECT_TIMEOUTS)
 
 
 def lines_of(info: WorkerInfo) -> tuple[str, ...]:
@@ -150,8 +154,12 @@ class Worker:
 
     def could_run(self, request: Request) -> bool:
         """Return whether the worker is usable, and would fit the request if it ran nothing else."""
+        return self.usable and self.is_large_enough(request)
+
+    def is_large_enough(self, request: Request) -> bool:
+        """Return whether the worker has the total capacity, the Spark version and the features that a request needs."""
         info = self.info
-        if info.cores < request.cores or info.memory_mb < request.memory_mb or not self.usable:
+        if info.cores < request.cores or info.memory_mb < request.memory_mb:
             return False
         return (not request.line or request.line in self.lines) and all(
             len(info.resources.get(name, ())) >= amount for name, amount in request.needs
@@ -282,9 +290,22 @@ class Driver:
         return [attempt for attempt in self.past if attempt.end == "unconfirmed"]
 
     @property
+    def open_attempts(self) -> dict[int, str]:
+        """The worker id of each attempt that may be running, by attempt number. This includes the current attempt."""
+        workers = {attempt.number: attempt.worker_id for attempt in self.unconfirmed}
+        if not self.state.final and not self.state.queued:
+            workers[self.attempt] = self.worker_id
+        return workers
+
+    @property
     def pinned(self) -> bool:
         """Whether the record must be kept after the driver has completed, so that an operator can give up its attempts."""
         return bool((self.description.exclusive or self.timed_out) and self.unconfirmed)
+
+    @property
+    def is_wanted(self) -> bool:
+        """Whether the driver is active, and is not being stopped."""
+        return not self.state.final and not self.kill_requested and not self.timed_out
 
     @property
     def may_retry(self) -> bool:
@@ -313,6 +334,8 @@ class Driver:
             line = JOB_OPTIONS
         if description.inherits_defaults and line in (OWN, UPLOADS, JOB_OPTIONS):
             line = DEFAULTS
+        if description.disconnect_timeout_s is not None:
+            line = DISCONNECT_TIMEOUTS
         return custom.shape_of(description.cores, description.memory_mb, line, custom.needs_of(description.resource_amounts))
 
     @property

@@ -25,10 +25,11 @@ class WorkerRegistered:
 
 @dataclass(frozen=True, slots=True)
 class WorkerHeartbeat:
-    """A worker sent a heartbeat, with the latest usage samples of its processes."""
+    """A worker sent a heartbeat, with the latest usage samples of its processes. sent_s: a time that the leader must echo."""
 
     worker_id: str
     samples: tuple[tuple[ProcessRef, Usage], ...] = ()
+    sent_s: float | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,6 +78,15 @@ class KillDriver:
     give_up: bool = False
     by: str = ""  # The client's name.
     why: str = ""  # The reason, if the master itself kills the driver.
+
+
+@dataclass(frozen=True, slots=True)
+class GiveUpLostAttempts:
+    """A request to treat a driver's attempts on DEAD workers as ended."""
+
+    token: int
+    driver_id: str
+    by: str = ""  # The client's name.
 
 
 @dataclass(frozen=True, slots=True)
@@ -202,6 +212,7 @@ Event = (
     | ProcessChanged
     | SubmitDriver
     | KillDriver
+    | GiveUpLostAttempts
     | LaunchWithheld
     | LogsSaved
     | KillAllDrivers

@@ -12,7 +12,7 @@ from typing import Protocol, TypeVar
 
 from . import applications, attempts, backoff, explain_sharing, waiting
 from . import resources as custom
-from .entities import DEFAULTS, JOB_OPTIONS, OWN, UPLOADS, Application, Driver, Worker
+from .entities import DEFAULTS, DISCONNECT_TIMEOUTS, JOB_OPTIONS, OWN, UPLOADS, Application, Driver, Worker
 from .resources import Addresses, Amounts, Needs, counted, covers
 from .scheduling.scheduler import limit
 from .state import ClusterState
@@ -253,15 +253,14 @@ def _explain_driver(cluster: ClusterState, driver: Driver, ahead: int | None) ->
     if driver.doubt:
         return [
             f"Driver {driver.id} is {driver.state}: {driver.message}.",
-            "The state is resolved when a worker reports the driver. To mark it as killed instead, run `sparkd kill --give-up`.",
+            f"The state is resolved when a worker reports the driver. {attempts.give_up_advice(driver)}",
         ]
     where = f"worker {driver.worker_id} ({driver.worker_address})"
     worker = cluster.workers.get(driver.worker_id)
     sentences = [f"Driver {driver.id} is {driver.state}: attempt {driver.attempt} was assigned to {where}."]
     if driver.state is DriverState.UNKNOWN:
         sentences.append(f"{driver.message}." if driver.message else "The worker is not responding.")
-        effect = "starts the next attempt" if driver.may_retry else "marks it as killed"
-        sentences.append(f"`sparkd kill --give-up` {effect}. If {driver.worker_id} reconnects, it kills any remaining process.")
+        sentences.append(f"{attempts.give_up_advice(driver)} If {driver.worker_id} reconnects, it kills an attempt that was given up.")
     elif worker is None or not worker.connected:
         sentences.append(f"The worker is not responding. The worker timeout is {cluster.policy.worker_timeout_s:g} s.")
     elif not driver.confirmed:
@@ -312,7 +311,12 @@ def _capacity(cluster: ClusterState, cores: int, memory: int, line: str, needs: 
     return [*sentences, f"No {'other ' if aside else ''}worker is ALIVE{f' ({states})' if states else ''}."]
 
 
-_FEATURE_NAMES = {UPLOADS: "uploaded files", JOB_OPTIONS: "--retries, --exclusive and --grace-period", DEFAULTS: "spark_inherit_defaults"}
+_FEATURE_NAMES = {
+    UPLOADS: "uploaded files",
+    JOB_OPTIONS: "--retries, --exclusive and --grace-period",
+    DEFAULTS: "spark_inherit_defaults",
+    DISCONNECT_TIMEOUTS: "--disconnect-timeout",
+}
 
 
 def _explain_fit(cluster: ClusterState, usable: list[Worker], size: tuple[int, int], line: str, needs: Needs, each: str) -> list[str]:
@@ -475,7 +479,8 @@ def _explain_worker(cluster: ClusterState, worker: Worker, now: Now) -> list[str
         waiting = sorted(cluster.drivers_of.get(worker.id, ()))
         if waiting:
             sentences.append(
-                f"These drivers stay UNKNOWN until it reconnects or you run `sparkd kill --give-up`: {', '.join(waiting[:20])}."
+                f"These drivers stay UNKNOWN until it reconnects or a disconnect timeout expires: {', '.join(waiting[:20])}. "
+                "`sparkd kill --give-up` ends such a job at once, or runs it again if a retry remains."
             )
     if worker.set_aside:
         sentences.append(f"It is excluded from scheduling: {worker.set_aside}.")

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import TypeVar, cast
 
-from . import applications, attempts, revocations
+from . import applications, attempts, lost_attempts, revocations
 from .codec import CodecError, decode, learn
 from .drivers import resume
 from .effects import NotifyApplication, Write
@@ -110,6 +110,8 @@ def recover(policy: Policy, records: Iterable[StoredRecord], now: Now, foreseen:
     _drivers(cluster, drivers)
     _applications(cluster, apps, executors)
     attempts.await_workers(cluster)
+    for worker_id in sorted({*cluster.drivers_of, *cluster.unconfirmed_on}):
+        lost_attempts.watch(cluster, worker_id, now.boot_s)
     for driver in cluster.drivers.values():
         resume(cluster, driver, now)
     _first_executors(cluster, apps, now)

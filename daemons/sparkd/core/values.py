@@ -130,7 +130,8 @@ class DriverDescription:
     uploads: if there are any, a relative `resource` is a path in the driver's working directory.
     owner: the user who submitted the driver, or "" on a cluster without separate users. The master determines it.
     heap_mb: if set, the JVM's heap size, and `memory_mb` is the memory limit of the whole process. The master determines it.
-    retries, exclusive, replace, timeout_s, grace_s: the job options (see job_options.py). outputs: the paths that the client will fetch.
+    retries, exclusive, replace, timeout_s, grace_s, disconnect_timeout_s: the job options (see job_options.py).
+    outputs: the paths that the client will fetch.
     backoff_s: a supervised driver's first restart delay on this worker. The master sets it only in a launch command.
     sent_fields: the size fields that a client of the JSON API sent, as opposed to those that have their default. It is not stored.
     """
@@ -164,6 +165,7 @@ class DriverDescription:
     grace_s: float | None = None
     outputs: tuple[str, ...] = ()
     backoff_s: float | None = None
+    disconnect_timeout_s: float | None = field(default=None, kw_only=True)
     sent_fields: tuple[str, ...] = field(default=(), compare=False, repr=False, metadata={"stored": False})
 
     @property
@@ -174,7 +176,12 @@ class DriverDescription:
     @property
     def serial(self) -> bool:
         """Whether a later attempt or driver waits until all processes of an attempt have exited."""
-        return self.retries is not None or bool(self.exclusive)
+        return self.retries is not None or bool(self.exclusive) or self.disconnect_timeout_s is not None
+
+    @property
+    def repeatable(self) -> bool:
+        """Whether the job runs again after its disconnect timeout, which is impossible if its timeout expires first."""
+        return self.disconnect_timeout_s is not None and (self.timeout_s is None or self.disconnect_timeout_s < self.timeout_s)
 
     def __post_init__(self) -> None:
         """Remove a URL's secrets from the name. This also covers older clients and stored records."""
@@ -247,6 +254,7 @@ class WorkerInfo:
     resources: the addresses of its custom resources, such as {"gpu": ("0", "1")}.
     older_masters: the connected standbys that do not support job options.
     masters_without_defaults: the connected standbys that cannot add the cluster's defaults to a submission.
+    masters_without_disconnect_timeouts: the connected standbys that would ignore a job's disconnect timeout.
     features: the optional kinds of work that it supports, such as "uploads". masters: the number of masters in its configuration.
     python: the version, architecture and glibc version of the jobs' Python, such as "3.11 x86_64 2.36", or "" if unknown.
     python_version: that Python's full version, such as "3.11.2", or "". Released clients require equal versions in `python`.
@@ -271,6 +279,7 @@ class WorkerInfo:
     python_version: str = ""
     older_masters: tuple[str, ...] = ()
     masters_without_defaults: tuple[str, ...] = ()
+    masters_without_disconnect_timeouts: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from . import applications, backoff, decommissioning, drivers, executor_failures, measurements
+from . import applications, backoff, decommissioning, drivers, executor_failures, lost_attempts, measurements
 from . import resources as custom
 from .effects import AcceptWorker, AckJournal, EndProcess, ForgetApplication, NotifyApplication, RefuseWorker, ReregisterWorker
 from .entities import LIMITS, MAX_CORES, USERS, Worker, lines_of, shortened, written
@@ -250,6 +250,8 @@ def heartbeat(cluster: ClusterState, event: WorkerHeartbeat, now: Now) -> None:
     if worker is not None:
         _record_heartbeat(worker, now)
         worker.samples = {ref: usage for ref, usage in event.samples if ref in worker.occupied}
+        if event.sent_s is not None:
+            cluster.effect(AckJournal(worker.id, 0, event.sent_s))
 
 
 def _record_heartbeat(worker: Worker, now: Now) -> None:
@@ -363,6 +365,7 @@ def _declare_dead(cluster: ClusterState, worker: Worker, event: WorkerEvent, cau
     worker.connected = False
     cluster.move_worker(worker, event, now, cause)
     cluster.counters["lost_workers"] += 1
+    lost_attempts.watch(cluster, worker.id, worker.last_seen_s)
     _lose_drivers(cluster, worker, cause, now, ended=event is not WorkerEvent.TIMED_OUT and not worker.journals)
     _lose_executors(cluster, worker, cause, now)
     for ref in list(worker.occupied):

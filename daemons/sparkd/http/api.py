@@ -297,12 +297,18 @@ class _Api:
         return json_response(found)
 
     async def kill(self, request: web.Request) -> web.Response:
-        body = await self._body(request, {"give_up"}, optional=True)
-        give_up = body.get("give_up", False)
-        if not isinstance(give_up, bool):
-            raise BadBody(400, "give_up: must be true or false")
+        body = await self._body(request, {"give_up", "lost_attempts"}, optional=True)
+        for name, value in body.items():
+            if not isinstance(value, bool):
+                raise BadBody(400, f"{name}: must be true or false")
+        give_up = bool(body.get("give_up"))
         driver_id = request.match_info["id"]
-        answer = await scope.kill_driver(self.daemon, request, driver_id, give_up)
+        if not body.get("lost_attempts"):
+            answer = await scope.kill_driver(self.daemon, request, driver_id, give_up)
+        elif give_up:
+            raise BadBody(400, "give_up and lost_attempts cannot be used together, because give_up also kills a running attempt")
+        else:
+            answer = await scope.give_up_lost_attempts(self.daemon, request, driver_id)
         cluster = scope.cluster_of(self.daemon, request)
         known = answer.ok or cluster is None or cluster.driver(driver_id) is not None
         return _to_response(answer, 409 if known else 404)

@@ -47,6 +47,11 @@ async def kill_driver(daemon: MasterInterface, request: web.Request, driver_id: 
     return _denied(daemon, request, "Driver", driver_id) or await daemon.kill_driver(driver_id, give_up)
 
 
+async def give_up_lost_attempts(daemon: MasterInterface, request: web.Request, driver_id: str) -> Answer:
+    """Give up a driver's lost attempts if the client may kill the driver. Raises NotAlive and NotDurable."""
+    return _denied(daemon, request, "Driver", driver_id) or await daemon.give_up_lost_attempts(driver_id)
+
+
 async def kill_application(daemon: MasterInterface, request: web.Request, app_id: str) -> Answer:
     """Kill an application if the client may do so. Raises NotAlive and NotDurable."""
     return _denied(daemon, request, "Application", app_id) or await daemon.kill_application(app_id)

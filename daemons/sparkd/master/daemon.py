@@ -25,12 +25,12 @@ from ..config.sources import ConfigError
 from ..coordination.api import RECORD_LIMIT, CoordinationError, Engine, MasterAddress, Misconfigured, SetAside
 from ..core import effects as fx
 from ..core import events as ev
-from ..core import job_options, ownership
+from ..core import ownership
 from ..core.cluster import Cluster
 from ..core.codec import encode
 from ..core.drivers import chosen_queue
 from ..core.effects import Answer, Effect, Outcome
-from ..core.entities import DEFAULTS, JOB_OPTIONS
+from ..core.entities import MASTER_FEATURES
 from ..core.revocations import Revocation
 from ..core.states import MasterStatus
 from ..core.values import DriverDescription, Epoch
@@ -50,6 +50,7 @@ from ..util.systemd import Notifier
 from ..util.tasks import Tasks, restart_on_error
 from . import metrics as figures
 from .job_defaults import DefaultsFile, inheritance_warning
+from .options import UnsupportedOption, admit_options
 from .owners import Owners
 from .pipeline import MasterCounters, Pipeline
 from .revocations import KnownRevocations
@@ -103,7 +104,7 @@ def _audited(action: str, target: Callable[..., str] = lambda *_, **__: "") -> C
 
 
 def _standby_message(leader: MasterAddress | None) -> msg.Standby:
-    return msg.Standby(leader, (JOB_OPTIONS, DEFAULTS))
+    return msg.Standby(leader, MASTER_FEATURES)
 
 
 class Master:
@@ -419,7 +420,8 @@ class Master:
 
     def heartbeat(self, worker_id: str, message: msg.Heartbeat | None = None) -> None:
         """Pass a worker's heartbeat to the scheduler."""
-        self.post(ev.WorkerHeartbeat(worker_id, message.samples if message else ()))
+        message = message or msg.Heartbeat()
+        self.post(ev.WorkerHeartbeat(worker_id, message.samples, message.sent_s))
 
     async def journal(self, worker_id: str, message: msg.Journal) -> None:
         """Pass a worker's reports of process starts and exits to the scheduler. The worker gets an Ack once they are stored."""
@@ -577,12 +579,11 @@ class Master:
                 "unprotected. Remove spark.authenticate from the submission, or enable it on the masters and workers."
             )
             return Answer(0, False, message)
-        options, repeated = job_options.chosen(description), pipeline.cluster.requests.get(request_id, description.owner)
-        if options and not repeated and (older := self._older_master(pipeline.cluster)):
-            message = (
-                f"The master {older} runs an older sparkd, which would ignore {', '.join(options)} after a failover. Upgrade it first."
-            )
-            return Answer(0, False, message)
+        if not pipeline.cluster.requests.get(request_id, description.owner):
+            try:
+                description = admit_options(description, self.settings, self._engine.masters(), pipeline.cluster.workers.values())
+            except UnsupportedOption as error:
+                return Answer(0, False, str(error))
         auth = self.settings.spark_auth
         try:
             if self.owners is not None:
@@ -599,15 +600,15 @@ class Master:
             return Answer(0, False, message)
         return await pipeline.ask(lambda token: ev.SubmitDriver(token, description, request_id))
 
-    def _older_master(self, cluster: Cluster) -> str:
-        """Return a standby that lacks the job options, or "". In mode FILESYSTEM, only the workers have contact with the standbys."""
-        listed = [master.url for master in self._engine.masters() if master.older]
-        return min(listed or [name for one in cluster.workers.values() if one.connected for name in one.info.older_masters], default="")
-
     @_audited("kill", lambda driver_id, *_, **__: driver_id)
     async def kill_driver(self, driver_id: str, give_up: bool = False) -> Answer:
         """Kill a driver."""
         return await self._serving().ask(lambda token: ev.KillDriver(token, driver_id, give_up, audit.current().name))
+
+    @_audited("give_up", lambda driver_id: driver_id)
+    async def give_up_lost_attempts(self, driver_id: str) -> Answer:
+        """Treat a driver's attempts on DEAD workers as ended."""
+        return await self._serving().ask(lambda token: ev.GiveUpLostAttempts(token, driver_id, audit.current().name))
 
     @_audited("kill_all")
     async def kill_all(self) -> Answer:

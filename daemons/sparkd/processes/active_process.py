@@ -35,6 +35,7 @@ class ActiveProcess:
     task: asyncio.Task[None] | None = None
     run_as: RunAs | None = None  # None means the worker's own account.
     heap_mb: int | None = None  # If set, `report.memory_mb` is the memory limit.
+    recording_kill: asyncio.Task[None] | None = None  # The task that writes a kill request to the journal, and then sets `end`.
 
     @property
     def ref(self) -> ProcessRef:
@@ -53,6 +54,16 @@ class ActiveProcess:
         The worker then cannot restart the driver, and cannot determine whether the driver is supervised.
         """
         return self.ref.kind == "driver" and self.description is None
+
+    @property
+    def disconnect_timeout_s(self) -> float | None:
+        """The seconds without contact with a leader after which the shim kills the process, or None for no limit."""
+        return None if self.description is None else self.description.disconnect_timeout_s
+
+    @property
+    def needs_contact(self) -> bool:
+        """Whether the process's shim may be enforcing a disconnect timeout."""
+        return self.description_lost or self.disconnect_timeout_s is not None
 
     def grace_s(self, default_s: float) -> float:
         """Return the seconds from SIGTERM to SIGKILL. `default_s` is the worker's setting."""

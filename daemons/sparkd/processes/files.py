@@ -13,6 +13,7 @@ CONTROL has mode 0700. It is outside WORK_DIR, because users and cron jobs clean
 
 from __future__ import annotations
 
+import contextlib
 import fcntl
 import json
 import os
@@ -23,7 +24,7 @@ from typing import Literal
 
 from ..core import codec
 from ..core.values import Epoch, Json, ProcessRef
-from .shim import write_json
+from .shim import RESERVED, write_json
 
 JSON_LIMIT = 8 * 1024 * 1024  # bytes
 
@@ -178,8 +179,14 @@ def load_state(layout: Layout) -> State | None:
 
 
 def save_state(layout: Layout, state: State) -> None:
-    """Store the state, atomically and durably. Raises OSError."""
-    write_json(str(layout.control), layout.state.name, codec.encode(state))
+    """Store the state, atomically and durably. Raises OSError.
+
+    The next write's disk space is reserved, because a worker with a full disk must still store a new leader's epoch to register.
+    """
+    spare = layout.state.with_suffix(".json.tmp")
+    write_json(str(layout.control), layout.state.name, codec.encode(state), spare.name)
+    with contextlib.suppress(OSError), spare.open("wb") as file:
+        os.posix_fallocate(file.fileno(), 0, RESERVED)
 
 
 def cannot_write(error: OSError, place: Path) -> str:

@@ -27,6 +27,7 @@ from ..util.clock import wall_ms
 from . import restart_policy as ends
 from . import scratch, shuffle_files, survivors, temporary
 from .active_process import ActiveProcess, TerminationRequested
+from .contact import Contact
 from .files import Layout, cannot_write, directory_name, read_json
 from .host_health import HostHealth
 from .journal import Journal, JournaledProcess
@@ -38,9 +39,9 @@ from .orphan_scan import restore_live_shims
 from .prefork import ShimLauncher
 from .prepare import Preparer, about, resources_of, restore, seal_of, write_launch_files
 from .restart_policy import RETRY_S
-from .runs import DELETED, Run, ShimSpec, Unit, forget_secrets, remove_old_runs, run_directories, was_prepared
+from .runs import DELETED, DisconnectTimeout, Run, ShimSpec, Unit, forget_secrets, remove_old_runs, run_directories, was_prepared
 from .sampling import Sampler
-from .supervise import LONG_RUN_S, NEVER_STARTED, TRANSIENT, UNWRITABLE, Exit, FinalState, Restart
+from .supervise import DISCONNECTED, LONG_RUN_S, NEVER_STARTED, TRANSIENT, UNWRITABLE, Exit, FinalState, Restart
 
 log = logging.getLogger(__name__)
 
@@ -71,6 +72,7 @@ class Pool:
         self.sampler = Sampler(self.active, layout.control / "usage.json")
         # This event is set as long as the worker's last contact with a leader is more recent than the worker timeout.
         self.leader_contact = asyncio.Event()
+        self.contact = Contact(layout)
         self.problem = ""  # The current disk error, which is shown in the web UI.
         self.counts = {"launches": 0, "restarts": 0, "adopted": 0, "lost": 0, "fetch_failures": 0, "launch_failures": 0}
         self._display_fields: dict[str, Mapping[str, str]] = {}
@@ -135,7 +137,17 @@ class Pool:
         self._activate(process, self._begin)
 
     async def end(self, ref: ProcessRef, why: str) -> None:
-        """Kill a process and report its exit. An unknown process is reported as KILLED, and a later launch of it is ignored."""
+        """Call `request_end`, and wait until the kill request is in the journal."""
+        self.request_end(ref, why)
+        process = self.active.get(ref)
+        if process is not None and process.recording_kill is not None:
+            await asyncio.shield(process.recording_kill)
+
+    def request_end(self, ref: ProcessRef, why: str) -> None:
+        """Kill a process and report its exit. An unknown process is reported as KILLED, and a later launch of it is ignored.
+
+        This does not wait for the disk, because a slow disk must not delay the echoes of heartbeats that follow the request.
+        """
         process = self.active.get(ref)
         if process is None:
             finished = self.finished.get(ref)
@@ -149,7 +161,12 @@ class Pool:
             # commands from the leader are not blocked.
             self._activate(ActiveProcess(report, end=why), lambda unknown: self._finish(unknown, report.state, report.message))
             return
-        if process.end:
+        if not process.end and process.recording_kill is None:
+            process.recording_kill = asyncio.create_task(self._record_kill(process, why), name=f"kill {ref}")
+
+    async def _record_kill(self, process: ActiveProcess, why: str) -> None:
+        ref = process.ref
+        if process.report.state not in ACTIVE:  # The process has terminated since the request arrived.
             return
         try:
             await self.journal.end(ref, why)
@@ -164,7 +181,15 @@ class Pool:
         """Kill the processes that the leader listed as unwanted when it accepted this worker's registration. They are not restarted."""
         await asyncio.gather(*(self.end(ref, "no longer wanted") for ref in refs if ref in self.active))
 
+    def renew_contact(self, sent_s: float) -> None:
+        """Restart the disconnect timeouts, because the leader has echoed the heartbeat that was sent at `sent_s`."""
+        self.contact.renew(sent_s, [ref for ref, process in self.active.items() if process.needs_contact])
+
     # Queries
+
+    def needs_contact(self) -> bool:
+        """Return whether the leader must echo the worker's heartbeats."""
+        return self.contact.directory is not None and any(process.needs_contact for process in self.active.values())
 
     def profile_of(self, ref: ProcessRef) -> int:
         """Return the resource profile id of an active executor, or 0 (the default profile) for any other process."""
@@ -344,6 +369,7 @@ class Pool:
     async def leave(self) -> None:
         """Stop monitoring all processes and leave them running."""
         tasks = [process.task for process in self.active.values() if process.task is not None]
+        tasks += [process.recording_kill for process in self.active.values() if process.recording_kill is not None]
         for task in tasks:
             task.cancel()
         if tasks:
@@ -435,11 +461,16 @@ class Pool:
                         await process.unless_terminated(self.leader_contact.wait())
                     if not isinstance(order, ShimSpec) or not await process.unless_terminated(self._reuse(process, order)):
                         order = await self._prepare(process)
+                    if isinstance(order, ShimSpec) and process.disconnect_timeout_s is not None:
+                        timeout = await process.unless_terminated(self._start_disconnect_timeout(process, process.disconnect_timeout_s))
+                        order = dataclasses.replace(order, disconnect_timeout=timeout)
                     exit_ = order if isinstance(order, Exit) else await self._run(process, order)
                 if exit_.lost or exit_.message:  # Otherwise the shim has seen all processes exit.
                     await self._wait_for_survivors(process)
                 if exit_.killed and process.adopted and process.description and process.description.retries is not None:
                     process.stop = process.stop or "the worker was stopped or drained"  # The previous worker process had the reason.
+                if exit_.lost == DISCONNECTED:
+                    process.stop = process.stop or "the disconnect timeout expired"
                 exit_ = ends.explained(process, exit_)
                 self.sampler.exited(process, exit_.cpu_s, exit_.peak_mb if exit_.oom == "limit" else 0)
                 next_ = await self._after(process, exit_)
@@ -460,6 +491,15 @@ class Pool:
                 over = ends.unprepared(process, str(error), movable, await self.health.check_now())
                 await self._finish(process, over.state, over.message)
                 return
+
+    async def _start_disconnect_timeout(self, process: ActiveProcess, seconds: float) -> DisconnectTimeout:
+        """Wait for a new echo. If the leader has given up the attempt in the meantime, its kill request precedes that echo."""
+        if self.contact.directory is None:
+            raise HostLaunchError("the worker has no directory in memory for --disconnect-timeout; see its log")
+        contact_s = await self.contact.confirm()
+        if process.recording_kill is not None:
+            await asyncio.shield(process.recording_kill)
+        return DisconnectTimeout(seconds, str(self.contact.path(process.ref)), contact_s)
 
     async def _reuse(self, process: ActiveProcess, order: ShimSpec) -> bool:
         """Empty the temporary directory for a restart. Return False if that directory or the downloaded jar or program was deleted."""
@@ -658,6 +698,8 @@ class Pool:
         if process.run is not None:
             process.run.close()
         forget_secrets(self.layout.attempt(process.ref))
+        if process.needs_contact and self.contact.directory is not None:
+            self.contact.forget(process.ref)
         await in_own_thread(temporary.remove, self.layout.attempt(process.ref), self.settings.launcher)
         if process.ref.kind == "driver" and self.settings.separate_users:  # Such a driver has scratch directories of its own.
             self._finished_apps.add(process.ref.owner)

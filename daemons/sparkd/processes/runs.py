@@ -72,6 +72,15 @@ class Unit:
 
 
 @dataclass(frozen=True, slots=True)
+class DisconnectTimeout:
+    """The shim kills its command `seconds` after `contact_s` (CLOCK_BOOTTIME), unless the file `path` has a later time by then."""
+
+    seconds: float
+    path: str
+    contact_s: float
+
+
+@dataclass(frozen=True, slots=True)
 class ShimSpec:
     """The command of a driver or executor, with the log and termination settings for its parent process (the shim)."""
 
@@ -88,6 +97,7 @@ class ShimSpec:
     working_directory: Path | None = None  # None means `directory`, which has the logs.
     unit: Unit | None = None  # None: the shim runs the command itself.
     main_first: bool = False  # If true, the command's descendants get SIGTERM only after the command has exited.
+    disconnect_timeout: DisconnectTimeout | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,6 +142,8 @@ class Run:
             spec["main_first"] = True
         if order.unit is not None:
             spec["unit"] = asdict(order.unit)
+        if order.disconnect_timeout is not None:
+            spec["disconnect_timeout"] = asdict(order.disconnect_timeout)
         path = self.control / "spec.json"
 
         def start() -> str:

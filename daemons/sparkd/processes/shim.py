@@ -1,7 +1,7 @@
 """The shim, which runs one command on behalf of a worker so that the command survives a worker crash, restart or upgrade.
 
-Usage: `python -I -S shim.py SPEC`. If SPEC is "-", the shim reads the path from stdin and exits if stdin is empty (prefork.py). The shim is
-single-threaded, and may import only the standard library and verifier.py.
+Usage: `python -I -S shim.py SPEC`. If SPEC is "-", the shim reads the path from stdin and exits if stdin is empty (prefork.py). The shim
+may import only the standard library and verifier.py.
 
 The shim detaches (double fork, new session), starts the command in its own session and working directory, and copies the output to rotated
 log files. It writes these files to its control directory, which is the directory that contains SPEC:
@@ -26,6 +26,9 @@ the command (PR_SET_PDEATHSIG), and the worker kills the descendants.
 
 If SPEC sets "main_first", the descendants get SIGTERM only after the command has exited. A PySpark program can then still use its JVM.
 If such a command exits by itself, its JVM gets time for the shutdown hooks, which finish the event log.
+
+If SPEC sets "disconnect_timeout", a thread kills the command when the worker has had no leader for that long (see contact.py). It is the
+shim's only extra thread, and starts after the last fork. Neither a frozen worker nor a blocked write to a log can delay it.
 """
 
 # This module avoids pathlib and contextlib, because importing them would add 2 MB to every shim.
@@ -33,6 +36,7 @@ If such a command exits by itself, its JVM gets time for the shutdown hooks, whi
 
 from __future__ import annotations
 
+import _thread
 import ctypes
 import errno
 import fcntl
@@ -54,6 +58,9 @@ Spec = dict[str, "Any"]  # The contents of spec.json, which runs.py writes.
 KNOWN_AS = "keeper.py"
 #: The error_code of a run that could not start because of a disk write error or an unavailable launcher. Another host may run it.
 UNWRITABLE = "unwritable"
+#: The value of "lost" in exit.json after a disconnect timeout.
+DISCONNECTED = "killed because the worker had no contact with a leader"
+CONTACT_POLL_S = 0.25  # Interval between checks of a disconnect timeout.
 PR_SET_PDEATHSIG = 1
 PR_SET_CHILD_SUBREAPER = 36
 CHUNK = 64 * 1024  # Read size in bytes, equal to the capacity of a pipe.
@@ -253,6 +260,32 @@ class LauncherLink:
             pass
 
 
+class DisconnectDeadline:
+    """The time (CLOCK_BOOTTIME) at which a disconnect timeout expires. The worker postpones it through a file."""
+
+    def __init__(self, seconds: float, path: str, contact_s: float) -> None:
+        """Start the timeout at `contact_s`."""
+        self.seconds, self.path = seconds, path
+        self.due_s = contact_s + seconds
+
+    def has_expired(self) -> bool:
+        """Apply the worker's latest contact, and return whether the timeout has expired.
+
+        A contact that is read after the deadline does not count, because the leader may have started the next attempt by then.
+        """
+        try:
+            with open(self.path, encoding="ascii") as file:
+                contact_s = float(file.read())
+        except (OSError, ValueError):  # systemd removes the file while the worker restarts.
+            contact_s = float("-inf")
+        now_s = time.clock_gettime(time.CLOCK_BOOTTIME)
+        if now_s >= self.due_s:
+            return True
+        if contact_s <= now_s:  # A read during a write could return a time in the future.
+            self.due_s = max(self.due_s, contact_s + self.seconds)
+        return False
+
+
 class Shim:
     """The supervisor of one command. To terminate the command, it sends SIGTERM, and then SIGKILL at `deadline`."""
 
@@ -263,6 +296,7 @@ class Shim:
         self.kill_requested = False  # True if the shim received SIGTERM while the command was running.
         self.deadline: float | None = None
         self.kills = 0
+        self.disconnected = False  # True if the disconnect timeout expired while the command was running.
         self.spared = False  # True while only the command, and none of its descendants, has received SIGTERM.
         self.durable = False  # True once started.json is on disk.
         self.error_code = ""
@@ -305,7 +339,7 @@ class Shim:
     def start_unit(self, link: LauncherLink, writers: list[int]) -> str:
         """Start the command through the launcher. Return an error message, or "" on success."""
         self.pid = -1  # This id matches no process, so a worker that finds the shim dead signals nothing.
-        if why := self.write_started():
+        if why := self.write_started() or self.start_disconnect_timeout():
             return why
         try:
             link.start(self.spec["unit"] | {name: self.spec[name] for name in ("argv", "environment", "directory")}, writers)
@@ -329,7 +363,7 @@ class Shim:
             run(self.spec, out, err, go_read, failed_write)
         os.close(go_read)
         os.close(failed_write)
-        if why := self.write_started():
+        if why := self.write_started() or self.start_disconnect_timeout():
             os.close(go_write)  # The child then reads EOF and exits without running the command.
             os.waitpid(self.pid, 0)
             return why
@@ -359,6 +393,33 @@ class Shim:
             self.error_code = UNWRITABLE
             return f"cannot write {self.control}/started.json: {error.strerror}"
         return ""
+
+    def start_disconnect_timeout(self) -> str:
+        """Start to enforce the disconnect timeout, if there is one. Return an error message, or "" if the command may start."""
+        if "disconnect_timeout" not in self.spec:
+            return ""
+        deadline = DisconnectDeadline(**self.spec["disconnect_timeout"])
+        why = "the disconnect timeout expired before the start"
+        if not deadline.has_expired():
+            try:
+                _thread.start_new_thread(self.enforce, (deadline,))
+                return ""
+            except RuntimeError as error:
+                why = f"cannot enforce the disconnect timeout: {error}"
+        self.error_code = UNWRITABLE
+        return why
+
+    def enforce(self, deadline: DisconnectDeadline) -> None:
+        """Wait for the deadline, and then kill all processes until the shim exits."""
+        while not deadline.has_expired():
+            time.sleep(CONTACT_POLL_S)
+        self.disconnected = self.status is None
+        while True:
+            if self.link:
+                self.link.kill()
+            else:
+                self.signal_all(signal.SIGKILL)
+            time.sleep(CONTACT_POLL_S)
 
     def reserve(self) -> None:
         """Reserve the disk space of exit.json. Raises OSError."""
@@ -505,6 +566,8 @@ class Shim:
                 result["message"] = "processes are still running after SIGKILL"
             elif self.status is None:
                 result["lost"] = self.link.LOST
+        if self.disconnected and self.status != 0:
+            result["lost"] = DISCONNECTED
         left = descendants()
         if left:
             result["message"] = f"processes still running after SIGKILL: {[pid for pid, _ in left[:20]]}"

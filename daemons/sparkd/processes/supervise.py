@@ -10,6 +10,7 @@ from ..core.values import exit_status
 from . import shim
 
 UNWRITABLE = shim.UNWRITABLE  # Error code: the run could not start because of a disk write error or an unavailable launcher.
+DISCONNECTED = shim.DISCONNECTED  # The value of `Exit.lost` after a disconnect timeout.
 TRANSIENT = "transient"  # Error code: the preparation failed, and is repeated.
 NEVER_STARTED = "never_started"  # Error code: the command was never started, and is guaranteed not to start later.
 LONG_RUN_S = 5.0  # A process that fails sooner than this may indicate a problem of the host.

@@ -18,7 +18,7 @@ def command(effect: Command, epoch: Epoch, run_as: RunAs | None = None) -> msg.F
         case fx.AcceptWorker():
             return msg.Accepted(epoch, effect.drop, effect.acknowledged)
         case fx.AckJournal():
-            return msg.Ack(epoch, effect.seq)
+            return msg.Ack(epoch, effect.seq, effect.sent_s)
         case fx.LaunchDriver():
             return msg.LaunchDriver(epoch, effect.ref, effect.description, effect.resources, run_as)
         case fx.LaunchExecutor():

@@ -33,10 +33,14 @@ class Register:
 
 @dataclass(frozen=True, slots=True)
 class Heartbeat:
-    """A periodic signal that the worker is alive, with the latest usage samples of its processes."""
+    """A periodic signal that the worker is alive, with the latest usage samples of its processes.
+
+    `sent_s` is the worker's CLOCK_BOOTTIME, if a driver has a disconnect timeout. The leader echoes it in an Ack.
+    """
 
     t: ClassVar[str] = "heartbeat"
     samples: tuple[tuple[ProcessRef, Usage], ...] = ()
+    sent_s: float | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,11 +147,15 @@ class End:
 
 @dataclass(frozen=True, slots=True)
 class Ack:
-    """Confirms that the master has stored the worker's Journal entries up to number `seq`, so the worker can delete them."""
+    """Confirms that the master has stored the worker's Journal entries up to number `seq`, so the worker can delete them.
+
+    With `sent_s`, this is instead the echo of a Heartbeat, and `seq` is 0.
+    """
 
     t: ClassVar[str] = "ack"
     epoch: Epoch
     seq: int
+    sent_s: float | None = None
 
 
 @dataclass(frozen=True, slots=True)

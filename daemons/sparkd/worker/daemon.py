@@ -19,7 +19,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ..coordination.api import MasterAddress
-from ..core.entities import DEFAULTS, FETCH, JOB_OPTIONS, LIMITS, UPLOADS, USERS
+from ..core.entities import DEFAULTS, DISCONNECT_TIMEOUTS, FETCH, JOB_OPTIONS, LIMITS, MASTER_FEATURES, UPLOADS, USERS
 from ..core.values import Epoch, ProcessRef, ProcessReport, WorkerInfo
 from ..http import server
 from ..http.interfaces import LogSlice
@@ -79,6 +79,7 @@ class Worker:
         self._drained = read_mode(self._layout) != ""  # Read now, so that the first registration already reports a drain.
         self._pool = Pool(settings, self._layout, self._journal, self._on_report)
         self._pool.preparer.leader = self.leader
+        self._pool.contact.send_heartbeat = self._send_heartbeat
         self._python = ("", "")
         self._state = State("")
         self._port = self._web_port = 0
@@ -218,7 +219,7 @@ class Worker:
         match message:
             case wire.Standby(leader, features):
                 self._standby(link, leader)
-                self._set_missing_features(link, {JOB_OPTIONS, DEFAULTS}.difference(features))
+                self._set_missing_features(link, set(MASTER_FEATURES).difference(features))
             case wire.Leading(epoch, address):
                 link.address = address or link.address
                 await self._leading(link, epoch)
@@ -349,7 +350,10 @@ class Worker:
                 if not self._stopping:
                     await self._pool.launch_executor(ref, cores, memory_mb, application, profile_id, resources, run_as, heap_mb)
             case wire.End(_, ref, why):
-                await self._pool.end(ref, why)
+                self._pool.request_end(ref, why)
+            case wire.Ack(_, _, sent_s) if sent_s is not None:
+                self._pool.renew_contact(sent_s)
+                return
             case wire.Ack(_, seq):
                 self._journal.acknowledge(seq)
             case wire.Aside(_, why):
@@ -387,6 +391,8 @@ class Worker:
         if began:
             link.send(wire.Journal(tuple(dataclasses.replace(report, seq=0) for report in began)))
         self._unreported.clear()
+        if self._pool.needs_contact():
+            self._send_heartbeat()
 
     def _on_rejected(self, link: Link, why: str) -> None:
         self._counts["refused_registrations"] += 1
@@ -431,11 +437,16 @@ class Worker:
         if entries and self._leader.send(wire.Journal(entries)):
             self._sent = entries[-1].seq
 
+    def _send_heartbeat(self) -> None:
+        if self._accepted and self._leader is not None:
+            sent_s = self._pool.contact.stamp() if self._pool.needs_contact() else None
+            self._leader.send(wire.Heartbeat(tuple(self._pool.sampler.usage.items()), sent_s))
+
     async def _heartbeats(self) -> None:
         while True:
             await asyncio.sleep(self.settings.heartbeat_s)
             if self._accepted and self._leader is not None:
-                self._leader.send(wire.Heartbeat(tuple(self._pool.sampler.usage.items())))
+                self._send_heartbeat()
                 waiting = self._journal.unacknowledged()
                 if waiting and waiting[0].seq <= self._unacknowledged:
                     self._sent = waiting[0].seq - 1  # Resend entries that stayed unacknowledged for a full heartbeat interval.
@@ -519,6 +530,7 @@ class Worker:
             FETCH,
             JOB_OPTIONS,
             DEFAULTS,
+            *([DISCONNECT_TIMEOUTS] if self._pool.contact.directory else []),
             *([LIMITS] if settings.launcher else []),
             *([USERS] if settings.separate_users else []),
         )
@@ -533,6 +545,7 @@ class Worker:
             python_version=self._python[1],
             older_masters=self._masters_without(JOB_OPTIONS),
             masters_without_defaults=self._masters_without(DEFAULTS),
+            masters_without_disconnect_timeouts=self._masters_without(DISCONNECT_TIMEOUTS),
         )
 
     def _web_ui(self) -> str:

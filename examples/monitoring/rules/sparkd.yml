@@ -222,5 +222,17 @@ groups:
         annotations:
           summary: "{{ $value }} drivers of the Spark cluster {{ $labels.cluster }} are on workers that do not respond"
           meaning: >-
-            These drivers may still be running. They stay in state UNKNOWN until their worker returns or you run `sparkd kill --give-up`.
+            These drivers may still be running. They stay in state UNKNOWN until their worker returns or their attempt is given up.
+            The command says how to give up an attempt, and whether the job then runs again.
           command: sparkd explain driver-...
+
+      - alert: SparkExclusiveNameBlocked
+        expr: max by (cluster) (sparkd_exclusive_names_blocked) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} exclusive names of the Spark cluster {{ $labels.cluster }} are blocked by attempts on dead workers"
+          meaning: >-
+            New jobs with these names are rejected or wait. The drivers are UNKNOWN or have unconfirmed_attempts. If the host is off,
+            `sparkd kill --lost-attempts ID` gives up the lost attempts, and says whether the job runs again.
+          command: sparkd list drivers --json

@@ -136,7 +136,7 @@ def driver_report(result: Result, master: str, user: str, untouched: bool = Fals
         *([RELAUNCH_WARNING] if untouched and any(driver["supervise"] for driver in drivers) else []),
         f"For each driver, {where}:",
         "  1. Check the job's output to find out whether it ran. Show its details with: sparkd status DRIVER",
-        "  2. If the driver is not running on any host, close it: sparkd kill --give-up DRIVER",
+        "  2. If the driver is not running on any host, close it (it does not run again): sparkd kill --give-up DRIVER",
         "  3. If the job still has to run, submit it again. Use a new --request-id, because the old id returns the closed driver.",
     ]
 

@@ -4,7 +4,7 @@ import re
 from urllib.request import urlopen
 
 import pytest
-from polling import until
+from polling import is_running, until
 
 from sparkd import cli
 from sparkd.processes import cleanup, working_files
@@ -85,6 +85,27 @@ def test_a_timeout_releases_the_follower_but_not_the_name(sparkd, cluster):
     sparkd("submit --exclusive nightly", "true")
 
 
+def test_only_a_job_with_a_disconnect_timeout_stops_without_masters_and_runs_again(sparkd, cluster, tmp_path):
+    def submit(name, options):
+        script = f"cd {tmp_path}; echo $$ >{name}.tmp; mv {name}.tmp {name}-$SPARKD_ATTEMPT; until test -e go; do sleep 0.1; done"
+        driver = driver_of(sparkd(f"submit --memory 64m {options}", script))
+        until((tmp_path / f"{name}-1").exists, 60, f"the start of {name}")
+        return driver, int((tmp_path / f"{name}-1").read_text())
+
+    limited, limited_pid = submit("limited", "--disconnect-timeout 60s")
+    nightly, nightly_pid = submit("nightly", "--exclusive outage --timeout 3h")
+    assert "has no attempt on a DEAD worker" in sparkd(f"kill --lost-attempts {limited}").out
+    for master in cluster.ports.masters:
+        cluster.kill(master.name, restart=False)
+    until(lambda: not is_running(limited_pid), 120, "the disconnect timeout")
+    assert is_running(nightly_pid)
+    (tmp_path / "go").touch()
+    cluster.start()
+    for driver, attempt in ((limited, 2), (nightly, 1)):
+        sparkd(f"status --wait {driver}")
+        assert cluster.client().driver(driver)["attempt"] == attempt
+
+
 def test_the_worker_tracks_fetches_and_explains_deleted_files(sparkd, cluster):
     driver = driver_of(sparkd("submit --wait --output out", "echo 1 >out; echo log; exit 1", code=1))
     logs = cluster.work_dir("worker-1") / driver / "1"
@@ -102,6 +123,8 @@ def test_a_supervised_error_is_in_the_metrics(sparkd, cluster):
     assert "sparkd_drivers_supervised_errors 1.0" in page(cluster, "metrics")
 
 
-@pytest.mark.parametrize("options", ["--retries 1 --supervise", "--replace", "--exclusive=", "--timeout 0", "--grace-period soon"])
+@pytest.mark.parametrize(
+    "options", ["--retries 1 --supervise", "--replace", "--exclusive=", "--timeout 0", "--grace-period soon", "--disconnect-timeout 5s"]
+)
 def test_invalid_options_are_usage_errors(sparkd, options):
     assert re.match(r"[a-z-]+", options)[0] in sparkd(f"submit {options}", "true", code=2).err

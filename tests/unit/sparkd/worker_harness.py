@@ -63,6 +63,7 @@ class Master:
         self.connections: list[control.Connection] = []
         self.server: control.ControlServer | None = None
         self.port = 0
+        self.echoes = True
 
     async def start(self, port: int = 0) -> Master:
         self.server = await control.serve("127.0.0.1", port, SECRET, self._serve)
@@ -92,6 +93,8 @@ class Master:
                 connection.send(wire.Accepted(self.epoch, self.drop, last))
         elif isinstance(message, wire.Journal):
             entries = message.entries
+        elif isinstance(message, wire.Heartbeat) and message.sent_s is not None and self.echoes:
+            connection.send(wire.Ack(self.epoch, 0, message.sent_s))
         for entry in entries:
             if self.acknowledges and entry.seq:
                 connection.send(wire.Ack(self.epoch, entry.seq))

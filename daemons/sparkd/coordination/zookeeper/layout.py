@@ -7,7 +7,7 @@ import math
 import re
 from dataclasses import dataclass
 
-from ...core.entities import DEFAULTS, JOB_OPTIONS
+from ...core.entities import DEFAULTS, DISCONNECT_TIMEOUTS, JOB_OPTIONS
 from ..api import MasterAddress, Misconfigured
 from .snapshot import SnapshotVersion
 
@@ -99,7 +99,7 @@ def encode_latch(
 ) -> bytes:
     """Serialize the data of a master's election znode: its address, process identity, snapshot version and lease length."""
     fields: dict[str, object] = {"host": me.host, "port": me.port, "web_ui": me.web_ui, "rest": me.rest}
-    fields |= {"pid": pid, "start": start, "boot": boot, JOB_OPTIONS: True, DEFAULTS: True}
+    fields |= {"pid": pid, "start": start, "boot": boot, JOB_OPTIONS: True, DEFAULTS: True, DISCONNECT_TIMEOUTS: True}
     if lease_s is not None:
         fields["lease_ms"] = math.ceil(1000 * lease_s)
     if snapshot is not None:
@@ -140,7 +140,15 @@ def decode_latch(raw: bytes) -> MasterAddress | None:
     host, port, web_ui, rest = (value.get(name) for name in ("host", "port", "web_ui", "rest"))
     if not isinstance(host, str) or not isinstance(port, int) or not isinstance(web_ui, str) or not isinstance(rest, str):
         return None
-    return MasterAddress(host, port, web_ui, rest, older=JOB_OPTIONS not in value, lacks_defaults=DEFAULTS not in value)
+    return MasterAddress(
+        host,
+        port,
+        web_ui,
+        rest,
+        older=JOB_OPTIONS not in value,
+        lacks_defaults=DEFAULTS not in value,
+        lacks_disconnect_timeouts=DISCONNECT_TIMEOUTS not in value,
+    )
 
 
 def encode_commit(request_id: str, part: int, number: int) -> bytes:

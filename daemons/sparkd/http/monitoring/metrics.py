@@ -198,6 +198,8 @@ class MasterCollector(Collector):
         yield _gauge(
             PREFIX + "drivers_supervised_errors", "Supervised drivers that ended as ERROR in the last hour.", counts.supervised_errors
         )
+        about = "Exclusive names under which no job can run until a lost attempt is given up."
+        yield _gauge(PREFIX + "exclusive_names_blocked", about, cluster.blocked_names if cluster is not None else 0)
         if cluster is not None and cluster.policy.queues:
             yield from _queue_metrics(cluster.queues())
             yield from _queue_usage(self._usage)

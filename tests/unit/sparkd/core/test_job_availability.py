@@ -3,65 +3,12 @@
 from dataclasses import replace
 
 import pytest
-from core_harness import CoreHarness, a_driver, an_app
+from core_harness import a_driver, an_app
+from job_world import World
 
 from sparkd.core import events
-from sparkd.core.entities import JOB_OPTIONS
 from sparkd.core.scheduling.restarts import CLAIM_S
-from sparkd.core.values import Policy, ProcessReport, Queue
-
-
-class World(CoreHarness):
-    def __init__(self, failovers=False, workers=2, **policy):
-        super().__init__(Policy(worker_timeout_s=4, **policy))
-        self.failovers = failovers
-        for number in range(workers):
-            self.add_worker(f"w{number}", memory_mb=16384, features=(JOB_OPTIONS,))
-
-    def run(self, seconds=3):
-        self.sync()
-        if self.failovers:
-            connected = [worker for worker in self.workers.values() if worker.connected]
-            self.failover()
-            for app_id in list(self.cluster.applications):
-                self.handle(events.ApplicationConfirmed(app_id))
-            for worker in connected:
-                self.connect(worker)
-        for _ in range(int(seconds)):
-            self.pass_time(1)
-            self.sync()
-
-    def job(self, request_id="", **options):
-        driver_id = self.submit(a_driver(**options), request_id)
-        self.sync()
-        return driver_id
-
-    def rejection(self, **options):
-        self.handle(events.SubmitDriver(0, a_driver(**options)))
-        assert not self.answers[-1].ok
-        return self.answers[-1].message
-
-    def worker_of(self, driver_id):
-        return self.workers[self.driver(driver_id).worker_id]
-
-    def end(self, driver_id, code):
-        self.exit(self.worker_of(driver_id), self.driver(driver_id).ref, code)
-        self.sync()
-
-    def report(self, driver_id, state, **more):
-        driver = self.driver(driver_id)
-        self.handle(events.ProcessChanged(driver.worker_id, ProcessReport(driver.ref, state, *driver.shape, **more)))
-
-    def cut_off(self, driver_id):
-        self.disconnect(worker := self.worker_of(driver_id))
-        self.run(10)
-        return worker
-
-    def at(self, driver_id):
-        return self.driver(driver_id).state, self.driver(driver_id).attempt
-
-    def cores(self, app_id):
-        return self.cluster.application(app_id).cores_granted
+from sparkd.core.values import Queue
 
 
 @pytest.fixture(params=[False, True], ids=["one leader", "failovers"])
@@ -157,7 +104,7 @@ def test_names_belong_to_users_and_only_the_last_replacement_starts(world):
 
 
 @pytest.mark.parametrize("give_up", [False, True])
-@pytest.mark.parametrize(("options", "state"), [({"supervise": True}, "KILLED"), ({"timeout_s": 5}, "FAILED")])
+@pytest.mark.parametrize(("options", "state"), [({"supervise": True}, "RUNNING"), ({"timeout_s": 5}, "FAILED")])
 def test_an_unconfirmed_attempt_keeps_the_name_and_the_record(world, options, state, give_up):
     lost = world.cut_off(first := world.job(exclusive="n", **options))
     second = world.job(exclusive="n", replace=True)
@@ -167,6 +114,7 @@ def test_an_unconfirmed_attempt_keeps_the_name_and_the_record(world, options, st
     assert (world.driver(first).state, world.driver(second).state) == (state, "SUBMITTED")
     for text in (world.kill(first).message, *(" ".join(world.cluster.explain(one)) for one in (first, second))):
         assert f"Attempt 1 of {first} may still be running on {lost.info.id}" in text
+    world.sync()
     assert world.kill(first, give_up=True).ok if give_up else world.connect(lost)
     world.run()
     world.handle(events.ClearCompleted(0))

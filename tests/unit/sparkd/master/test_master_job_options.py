@@ -1,12 +1,17 @@
 """The leader rejects job options that an older standby would drop after a failover."""
 
+from dataclasses import replace
+
 import pytest
 from core_harness import a_driver
 from master_harness import MasterHarness, engine_of
 
 from sparkd.coordination.api import MasterAddress
+from sparkd.core.entities import MASTER_FEATURES
 from sparkd.core.events import WorkerRegistered
 from sparkd.core.values import WorkerInfo
+from sparkd.master.options import UnsupportedOption, admit_options
+from sparkd.settings import MasterSettings, RecoverySettings
 
 
 @pytest.mark.parametrize("source", ["election", "worker"])
@@ -23,3 +28,30 @@ async def test_an_older_standby_blocks_only_new_submissions_with_options(source,
             assert not answer.ok and "old:7077" in answer.message
         assert (await master.submit(a_driver(retries=1), "first")).id == first.id
         assert (await master.submit(a_driver(supervise=True))).ok
+
+
+@pytest.mark.parametrize("source", ["election", "worker"])
+async def test_a_standby_without_disconnect_timeouts_blocks_the_option_but_no_nightly_job(source, monkeypatch):
+    async with MasterHarness().in_use() as harness:
+        master = await harness.leading()
+        worker = WorkerInfo("w", "h", 1, 1, 1, features=MASTER_FEATURES)
+        master.post(WorkerRegistered(worker))
+
+        async def implied(name):
+            answer = await master.submit(a_driver(exclusive=name, timeout_s=100.0))
+            return master.cluster().driver(answer.id).description.disconnect_timeout_s
+
+        assert await implied("before") == 400
+        if source == "election":
+            monkeypatch.setattr(engine_of(master), "masters", lambda: (MasterAddress("old", 7077, lacks_disconnect_timeouts=True),))
+        else:
+            master.post(WorkerRegistered(replace(worker, masters_without_disconnect_timeouts=("old:7077",))))
+        assert await implied("during") is None
+        answer = await master.submit(a_driver(disconnect_timeout_s=120.0))
+        assert not answer.ok and "old:7077" in answer.message
+
+
+def test_the_shortest_disconnect_timeout_grows_with_the_failover_time():
+    settings = MasterSettings("m", 7077, recovery=RecoverySettings(session_timeout_s=45.0))
+    with pytest.raises(UnsupportedOption, match="is 120 s; use at least 180 s"):
+        admit_options(a_driver(disconnect_timeout_s=120.0), settings, (), ())
