@@ -45,7 +45,7 @@ def write_inventory(directory):
     inventory = shutil.copytree(ROOT / "inventory/example", directory / "inventory")
     hosts = inventory / "hosts.yml"
     hosts.write_text(hosts.read_text().replace("192.0.2.", f"{NETWORK}."))
-    keys = directory / "dead-host"
+    keys = directory / ".lab/dead-host"
     variables = {
         "lab_name": keys.name,
         "lab_subnet": f"{NETWORK}.0/24",
@@ -70,7 +70,7 @@ class Lab:
     def __init__(self, directory, inventory):
         run("ansible-playbook", "-i", inventory, "site.yml")
         run("ansible-playbook", "-i", inventory, "playbooks/client.yml", "-e", f"client_name=ada client_dir={directory}/ada")
-        self.shared = directory / "dead-host/shared"
+        self.shared = directory / ".lab/dead-host/shared"
         self.shell = ["bash", "-c", f'. {directory}/ada/env.sh && exec "$@"', "bash"]
         environ = run(*self.shell, sys.executable, "-c", "import json, os; print(json.dumps(dict(os.environ)))")
         self.client = rest.connect("", json.loads(environ))

@@ -24,7 +24,8 @@ EPILOG = """examples:
 The file contains driver submissions, including any secrets in their environment, so only its owner can read it.
 
 After an import, drivers and executors keep running. A driver that was unfinished in the backup may have run since the export,
-so it is UNKNOWN until its worker reports it or you run `sparkd kill --give-up`. With --untouched, queued drivers stay queued."""
+so it is UNKNOWN until its worker reports it or you run `sparkd kill --give-up`, after which the job does not run again.
+With --untouched, queued drivers stay queued."""
 
 
 def run(argv: list[str]) -> int:

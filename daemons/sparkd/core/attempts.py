@@ -163,20 +163,26 @@ def warning(driver: Driver) -> str:
         text += f" Until then, the name {driver.description.exclusive!r} stays in use."
     if driver.state.final or driver.kill_requested:
         return f"{text} {give_up_advice(driver)}"
-    return f"{text} If you are sure that the attempt has ended, run `sparkd kill --lost-attempts {driver.id}`, which lets the job continue."
+    return f"{text} {_if_sure('--lost-attempts', driver)} The job then continues, unless a replacement is waiting."
+
+
+def _if_sure(option: str, driver: Driver) -> str:
+    return f"If you are sure that the attempt has ended, run `sparkd kill {option} {driver.id}`."
 
 
 def give_up_advice(driver: Driver) -> str:
-    """Return the sentences about `sparkd kill --give-up`, which say whether the job then runs again."""
+    """Return the sentences that say how a lost attempt is given up, and whether the job then runs again."""
     description = driver.description
-    automatic = ""
-    if description.disconnect_timeout_s is not None and not driver.doubt:
-        automatic = f"The leader gives up the attempt {description.disconnect_timeout_s:.10g} s after its worker's last heartbeat"
-        automatic += ", and the job then runs again. " if description.repeatable and driver.is_wanted else ". "
-    advice = f"{automatic}If you are sure that the attempt has ended, run `sparkd kill --give-up {driver.id}`."
-    if driver.may_retry and not driver.state.final:
-        return f"{advice} That runs the job again; to prevent it, run `sparkd kill {driver.id}` first."
-    return f"{advice} After that command, the job does not run again."
+    if description.disconnect_timeout_s is None or driver.doubt:
+        if driver.is_wanted and driver.may_retry:
+            return f"{_if_sure('--give-up', driver)} That runs the job again; to prevent it, run `sparkd kill {driver.id}` first."
+        return f"{_if_sure('--give-up', driver)} After that command, the job does not run again."
+    # The job recovers by itself, so a late `--give-up` would kill its next attempt.
+    automatic = f"The leader gives up the attempt {description.disconnect_timeout_s:.10g} s after its worker's last heartbeat."
+    outlook = "The job does not run again."
+    if driver.outlives_lost_attempt:
+        outlook = f"The job then runs again{', unless its timeout has expired' if description.timeout_s else ''}."
+    return f"{automatic} {_if_sure('--lost-attempts', driver)} {outlook}"
 
 
 def holder_warning(cluster: ClusterState, driver: Driver) -> str:
@@ -189,7 +195,7 @@ def holder_warning(cluster: ClusterState, driver: Driver) -> str:
     else:
         text = f"The worker of {holder.id} is not responding. {give_up_advice(holder)}"
     if text and driver.description.replace and holder.is_wanted:
-        return f"{holder.id} is not replaced yet, because its replacement could not start. {text}"
+        return f"{holder.id} is not replaced yet, because its replacement must wait for a lost attempt. {text}"
     return text
 
 

@@ -88,7 +88,8 @@ def submit(cluster: ClusterState, event: SubmitDriver, now: Now) -> None:
         advice = attempts.holder_warning(cluster, driver) or "Wait until it has ended, or pass --replace to stop it."
         cluster.effect(Answer(event.token, False, f"{why} {advice}", holders[0].id))
         return
-    if any(one.state is DriverState.RUNNING for one in holders) and (why := replacement.size_problem(cluster, driver)):
+    stops_work = any(one.is_wanted and one.state is not DriverState.SUBMITTED for one in holders)
+    if stops_work and (why := replacement.size_problem(cluster, driver)):
         cluster.counters["refused_submissions"] += 1
         cluster.effect(Answer(event.token, False, why))
         return
@@ -125,11 +126,10 @@ def enqueue(cluster: ClusterState, driver: Driver, now: Now) -> None:
 
 def _replace(cluster: ClusterState, holder: Driver, successor: Driver, now: Now) -> None:
     """Stop the holder of an exclusive name, unless its successor could then not start."""
-    may_overlap = replacement.may_overlap(holder, successor)
-    if not holder.state.final and not holder.kill_requested and not replacement.must_continue(cluster, holder, may_overlap):
+    if not holder.state.final and not holder.kill_requested and not replacement.must_continue(cluster, holder, successor):
         holder.killed_by = f"its replacement {successor.id}"
         _request_kill(cluster, holder, now, f"replaced by {successor.id}")
-    if may_overlap:
+    if replacement.may_overlap(holder, successor):
         for number in attempts.lost(cluster, holder):
             give_up_attempt(cluster, holder, number, now, f"replaced by {successor.id} while its worker was DEAD")
 
@@ -138,12 +138,12 @@ def give_up_attempt(cluster: ClusterState, driver: Driver, number: int, now: Now
     """Treat a lost attempt as ended. If it is the current attempt, start the next attempt or complete the driver."""
     if number == driver.attempt and not driver.state.final:
         _note_expired_timeout(driver, now)
-        if driver.is_wanted and (driver.description.supervise or driver.description.repeatable):
-            relaunch(cluster, driver, now, cause, ended=False)
-        elif driver.is_wanted and driver.may_retry:
-            _retry(cluster, driver, now, cause, ended=False)
-        else:
+        if not driver.outlives_lost_attempt:
             _end(cluster, driver, DriverEvent.GIVE_UP, now, cause, cause, ended=False)
+        elif driver.description.supervise or driver.description.repeatable:
+            relaunch(cluster, driver, now, cause, ended=False)
+        else:
+            _retry(cluster, driver, now, cause, ended=False)
     else:
         cluster.note(f"driver {driver.id}", driver.state, driver.state, f"attempt {number} is given up: {cause}")
     attempts.give_up(cluster, driver, number)
@@ -224,7 +224,8 @@ def _kill_active(cluster: ClusterState, driver: Driver, event: KillDriver, now: 
     unreachable = not driver.state.queued and not cluster.is_connected(driver.worker_id)
     its_worker = f"its worker {driver.worker_id}".rstrip()  # A driver that was queued in a restored backup has no known worker.
     # A client repeats its request after a failover, which must not kill the retry.
-    repeated = driver.retried and not driver.kill_requested and driver.past and driver.past[-1].end == "given up"
+    is_retry = driver.retried and driver.backoff_s
+    repeated = is_retry and not driver.kill_requested and driver.past and driver.past[-1].end == "given up"
     if event.give_up and (driver.may_retry if unreachable else repeated):
         if unreachable:
             _retry(cluster, driver, now, f"an operator gave up the attempt because {its_worker} did not respond", ended=False)

@@ -312,6 +312,11 @@ class Driver:
         """Whether a failure of the current attempt leads to a retry."""
         return (self.retried or 0) < (self.description.retries or 0) and not self.kill_requested and not self.doubt
 
+    @property
+    def outlives_lost_attempt(self) -> bool:
+        """Whether the job runs again if its current attempt is lost and given up."""
+        return self.is_wanted and (self.description.supervise or self.description.repeatable or self.may_retry)
+
     def past_attempt(self, number: int | None) -> Attempt | None:
         """Return the past attempt with this number, if it is recorded."""
         return next((attempt for attempt in self.past if attempt.number == number), None)

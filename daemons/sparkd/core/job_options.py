@@ -54,7 +54,7 @@ def disconnect_problem(description: DriverDescription, minimum_s: float) -> str:
     if seconds is None or minimum_s <= seconds <= MAX_TIMEOUT_S:
         return ""
     return (
-        f"--disconnect-timeout is {seconds:g} s; use at least {minimum_s:g} s, so that a failover does not stop the job, "
+        f"--disconnect-timeout is {seconds:.10g} s; use at least {minimum_s:g} s, so that a failover does not stop the job, "
         f"and at most {MAX_TIMEOUT_DAYS} days"
     )
 

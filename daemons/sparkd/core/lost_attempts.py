@@ -61,10 +61,13 @@ def give_up(cluster: ClusterState, event: GiveUpLostAttempts, now: Now) -> None:
     for number in numbers:
         drivers.give_up_attempt(cluster, driver, number, now, f"{event.by or 'a user'} gave up the attempt because its worker is DEAD")
     done = f"Gave up attempt {', '.join(map(str, numbers))} of {driver.id}" if numbers else f"{driver.id} has no attempt on a DEAD worker"
-    cluster.effect(Answer(event.token, True, f"{done}. {_outlook(driver)}", driver.id))
+    cluster.effect(Answer(event.token, True, f"{done}. {_outlook(cluster, driver)}", driver.id))
 
 
-def _outlook(driver: Driver) -> str:
+def _outlook(cluster: ClusterState, driver: Driver) -> str:
+    successors = [other.id for other in cluster.holders(driver) if other.number > driver.number]
+    if successors:
+        return f"The waiting driver {successors[-1]} replaces it"
     if driver.state.final:
         return f"The driver is {driver.state}, and does not run again"
     if driver.state is DriverState.RELAUNCHING:

@@ -16,6 +16,8 @@ def size_problem(cluster: ClusterState, driver: Driver) -> str:
     UNKNOWN workers count, because they usually reconnect, as after a failover.
     """
     live = [worker for worker in cluster.workers.values() if worker.state in (WorkerState.ALIVE, WorkerState.UNKNOWN)]
+    if not live:
+        return "No worker accepts new work, so the running driver was not replaced. Start a worker, or undo its drain."
     parts = (
         ("driver", request_of(driver.needs, ""), "--cores or --memory"),
         ("executor", executor_of(driver), "--executor-cores or --executor-memory"),
@@ -41,9 +43,11 @@ def may_overlap(holder: Driver, successor: Driver) -> bool:
     return not holder.doubt and all(one.supervise and one.disconnect_timeout_s is None for one in both)
 
 
-def must_continue(cluster: ClusterState, holder: Driver, overlaps: bool) -> bool:
-    """Return whether a holder keeps running, because its successor must wait for one of its past attempts on an unreachable worker."""
-    if holder.description.disconnect_timeout_s is not None:
+def must_continue(cluster: ClusterState, holder: Driver, successor: Driver) -> bool:
+    """Return whether a stream keeps running, because its successor must wait for one of its attempts on an unreachable worker."""
+    if not holder.description.supervise or holder.description.disconnect_timeout_s is not None or holder.doubt:
         return False
-    ignored = attempts.lost(cluster, holder) if overlaps else []
-    return any(not cluster.is_connected(one.worker_id) and one.number not in ignored for one in holder.unconfirmed)
+    unreachable = {number for number, worker_id in holder.open_attempts.items() if not cluster.is_connected(worker_id)}
+    if may_overlap(holder, successor):
+        unreachable -= {holder.attempt, *attempts.lost(cluster, holder)}
+    return bool(unreachable)

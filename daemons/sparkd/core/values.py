@@ -95,7 +95,7 @@ class ProcessReport:
     user: str = ""  # A driver's owner, for a leader whose restored snapshot lacks the driver.
     over_limit: bool | None = None  # True if the process was killed for exceeding its memory limit.
     backoff_s: float | None = None  # Set while a supervised driver waits for its restart.
-    evicted: bool | None = None  # True if a drain or the worker's shutdown stopped the driver.
+    evicted: bool | None = None  # True if a drain, the worker's shutdown or a disconnect timeout stopped the driver.
     awaits_uploads: bool | None = None  # True while the driver cannot start, because no running master has its uploads.
 
 

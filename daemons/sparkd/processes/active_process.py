@@ -61,6 +61,11 @@ class ActiveProcess:
         return None if self.description is None else self.description.disconnect_timeout_s
 
     @property
+    def may_be_repeated(self) -> bool:
+        """Whether this is a batch that the leader may start again after this worker has stopped it."""
+        return self.description is not None and (self.description.retries is not None or self.disconnect_timeout_s is not None)
+
+    @property
     def needs_contact(self) -> bool:
         """Whether the process's shim may be enforcing a disconnect timeout."""
         return self.description_lost or self.disconnect_timeout_s is not None

@@ -27,6 +27,7 @@ from ..core.values import Epoch, Json, ProcessRef
 from .shim import RESERVED, write_json
 
 JSON_LIMIT = 8 * 1024 * 1024  # bytes
+NEXT_STATE = "state.json.tmp"
 
 
 class WorkDirError(Exception):
@@ -179,13 +180,14 @@ def load_state(layout: Layout) -> State | None:
 
 
 def save_state(layout: Layout, state: State) -> None:
-    """Store the state, atomically and durably. Raises OSError.
+    """Store the state, atomically and durably. Raises OSError."""
+    write_json(str(layout.control), layout.state.name, codec.encode(state), NEXT_STATE)
+    reserve_state(layout)
 
-    The next write's disk space is reserved, because a worker with a full disk must still store a new leader's epoch to register.
-    """
-    spare = layout.state.with_suffix(".json.tmp")
-    write_json(str(layout.control), layout.state.name, codec.encode(state), spare.name)
-    with contextlib.suppress(OSError), spare.open("wb") as file:
+
+def reserve_state(layout: Layout) -> None:
+    """Reserve the disk space of the next `save_state`, because a worker with a full disk must still store a new leader's epoch."""
+    with contextlib.suppress(OSError), (layout.control / NEXT_STATE).open("ab") as file:
         os.posix_fallocate(file.fileno(), 0, RESERVED)
 
 

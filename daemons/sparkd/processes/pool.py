@@ -467,7 +467,7 @@ class Pool:
                     exit_ = order if isinstance(order, Exit) else await self._run(process, order)
                 if exit_.lost or exit_.message:  # Otherwise the shim has seen all processes exit.
                     await self._wait_for_survivors(process)
-                if exit_.killed and process.adopted and process.description and process.description.retries is not None:
+                if exit_.killed and process.adopted and process.may_be_repeated:
                     process.stop = process.stop or "the worker was stopped or drained"  # The previous worker process had the reason.
                 if exit_.lost == DISCONNECTED:
                     process.stop = process.stop or "the disconnect timeout expired"

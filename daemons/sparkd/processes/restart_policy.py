@@ -68,8 +68,7 @@ def after(process: ActiveProcess, exit_: Exit, health_error: str) -> FinalState 
     if process.stop and not process.end and (exit_.killed or exit_.lost):
         # The process ended because of a stop, a drain or its disconnect timeout. KILLED would be wrong, because no user requested a kill.
         # For a supervised driver, the state RELAUNCHING makes the leader queue the driver again immediately.
-        has_retries = process.description is not None and process.description.retries is not None
-        movable = process.supervise or process.description_lost or has_retries or process.disconnect_timeout_s is not None
+        movable = process.supervise or process.description_lost or process.may_be_repeated
         state = "RELAUNCHING" if movable else "FAILED" if process.ref.kind == "driver" else "LOST"
         return FinalState(state, f"{process.stop} ({describe_exit(exit_)})")
     if exit_.error and health_error and not process.end:

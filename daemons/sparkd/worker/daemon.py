@@ -27,7 +27,7 @@ from ..processes import identity
 from ..processes.cleanup import clean, free_space
 from ..processes.control_dir import take
 from ..processes.discovery import DiscoveryError, discover
-from ..processes.files import State, WorkDirError, save_state
+from ..processes.files import State, WorkDirError, reserve_state, save_state
 from ..processes.journal import Journal
 from ..processes.launching.python_platform import probe_python
 from ..processes.logs import read_log, read_output
@@ -183,6 +183,8 @@ class Worker:
         self._state = State(worker_id, self._stored.epoch if self._stored else None, self._port, self._origin)
         if self._state != self._stored:
             await asyncio.to_thread(save_state, self._layout, self._state)
+        else:
+            await asyncio.to_thread(reserve_state, self._layout)
 
     def _signals(self, loop: asyncio.AbstractEventLoop) -> None:
         loop.add_signal_handler(signal.SIGTERM, lambda: self._tasks.spawn(self._on_term()))

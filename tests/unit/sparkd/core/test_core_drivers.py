@@ -281,7 +281,7 @@ def test_killing_a_queued_driver() -> None:
 def test_killing_a_running_driver(give_up: bool) -> None:
     made, driver_id = started()
     answer = made.kill(driver_id, give_up)  # give_up has no effect, because the worker is connected.
-    assert answer.message == f"Kill request for {driver_id} submitted"
+    assert answer.message == f"Kill request for {driver_id} submitted" + ("; the job does not run again" if give_up else "")
     assert made.driver(driver_id).state == "RUNNING"
     made.sync()
     assert made.driver(driver_id).state == "KILLED" and not made.workers["w1"].running

@@ -39,7 +39,8 @@ def test_the_next_attempt_starts_only_after_the_disconnect_timeout(world, option
     job = world.job(disconnect_timeout_s=60, **options)
     world.disconnect(world.worker_of(job))
     world.run(60)
-    assert world.at(job) == ("UNKNOWN", 1) and "the job then runs again" in " ".join(world.cluster.explain(job))
+    explanation = " ".join(world.cluster.explain(job))
+    assert world.at(job) == ("UNKNOWN", 1) and "The job then runs again" in explanation and "--give-up" not in explanation
     world.pass_time(7)
     world.run()
     assert world.at(job) == ("RUNNING", 2) and not world.driver(job).unconfirmed and not world.driver(job).retried
@@ -154,7 +155,7 @@ def test_a_stream_continues_while_its_replacement_waits_for_a_lost_attempt(world
     assert f"{stream} is not replaced yet" in world.answers[-1].warning and "--lost-attempts" in world.answers[-1].warning
     world.run(100)
     assert (world.at(stream), world.at(new), world.cluster.blocked_names) == (("RUNNING", 2), ("SUBMITTED", 1), 1)
-    give_up_lost(world, stream)
+    assert f"{new} replaces it" in give_up_lost(world, stream).message
     world.run()
     assert (world.at(stream), world.at(new), world.cluster.blocked_names) == (("KILLED", 2), ("RUNNING", 1), 0)
 
@@ -217,3 +218,28 @@ def test_a_replacement_that_fits_only_a_dead_worker_stops_nothing(options, words
     assert words in world.rejection(**STREAM | options)
     world.run()
     assert world.at(stream) == ("RUNNING", 1)
+
+
+def test_an_oversized_replacement_does_not_stop_an_unknown_stream(world):
+    stream = world.job(disconnect_timeout_s=60, **STREAM)
+    world.cut_off(stream)
+    assert "was not replaced" in world.rejection(cores=64, **STREAM) and world.driver(stream).is_wanted
+
+
+def test_a_stream_recovers_although_a_replacement_arrived_before_its_worker_was_dead(world):
+    stream = world.job(**STREAM)
+    world.disconnect(world.worker_of(stream))
+    new = world.job(disconnect_timeout_s=60, **STREAM)
+    world.run(10)
+    assert (world.at(stream), world.at(new)) == (("RUNNING", 2), ("SUBMITTED", 1))
+
+
+def test_give_up_kills_an_attempt_that_follows_a_disconnect_timeout(world):
+    job = world.job(retries=2, disconnect_timeout_s=60)
+    world.end(job, 1)
+    world.run(5)
+    world.cut_off(job)
+    world.run(70)
+    world.kill(job, give_up=True)
+    world.run()
+    assert world.at(job) == ("KILLED", 3)
