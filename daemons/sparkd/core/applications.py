@@ -530,7 +530,7 @@ def _activate_claim(cluster: ClusterState, application: Application) -> None:
     driver = cluster.drivers.get(application.description.driver_id)
     if driver is None or driver.claim is None or application.cores_granted >= driver.claim.cores:
         return
-    if driver.description.supervise or driver.description.retries is not None or len(cluster.holders(driver)) > 1:
+    if driver.description.supervise or len(cluster.holders(driver)) > 1:
         cluster.restarting[driver.id] = None
 
 

@@ -154,8 +154,9 @@ def resume(cluster: ClusterState, driver: Driver, now: Now) -> None:
     if driver.state.queued and (driver.backoff_s or follows):
         waited_s = max(0, now.wall_ms - driver.story[-1][0]) / 1000 if driver.story else 0.0
         cluster.enqueue(driver, now.boot_s + max(REPORT_WAIT_S, (driver.backoff_s or 0.0) - waited_s))
-        cluster.restarting[driver.id] = None
-    elif driver.claim and not cluster.applications_of(driver):
+        if driver.keeps_capacity:
+            cluster.restarting[driver.id] = None
+    elif driver.keeps_capacity and driver.claim and not cluster.applications_of(driver):
         cluster.restarting[driver.id] = None
 
 
@@ -474,7 +475,9 @@ def relaunch(
     if event is not DriverEvent.NOT_STARTED:
         attempts.record(cluster, driver, ended)
     driver.backoff_s = backoff_s
-    if backoff_s or driver.claim:
+    if not driver.keeps_capacity:
+        cluster.restarting.pop(driver.id, None)
+    elif backoff_s or driver.claim:
         cluster.restarting[driver.id] = None
     cluster.move_driver(driver, event, now, f"attempt {driver.attempt}: {cause}")
     cluster.unassign(driver)
@@ -597,7 +600,7 @@ def _launch_effect(driver: Driver) -> LaunchDriver:
 def launch(cluster: ClusterState, driver: Driver, worker: Worker, now: Now) -> int:
     """Launch a queued driver on a worker, and return the cost in units of the scheduling pass's work budget."""
     cluster.release(*cluster.reservations.of(driver.id, "driver"), *cluster.reservations.of(driver.id, "next attempt"))
-    if driver.claim:
+    if driver.keeps_capacity and driver.claim:
         cluster.restarting[driver.id] = None
     for one in cluster.reservations.of(driver.id, "first executor"):
         one.until_s = max(one.until_s, now.boot_s + FIRST_EXECUTOR_S)

@@ -287,6 +287,11 @@ class Driver:
         return bool((self.description.exclusive or self.timed_out) and self.unconfirmed)
 
     @property
+    def keeps_capacity(self) -> bool:
+        """Whether capacity is reserved for the driver's next start (see restarts.py). A retry keeps only its position in the queue."""
+        return self.description.supervise or (bool(self.description.replace) and not self.retried)
+
+    @property
     def may_retry(self) -> bool:
         """Whether a failure of the current attempt leads to a retry."""
         return (self.retried or 0) < (self.description.retries or 0) and not self.kill_requested and not self.doubt

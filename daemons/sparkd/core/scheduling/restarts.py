@@ -1,4 +1,4 @@
-"""Gives a restarted, relaunched or replacing driver its capacity back before other work can take it.
+"""Gives a supervised or replacing driver its capacity back before other work can take it.
 
 A driver's record has its claim: the cores that its executors had. While the driver is in `ClusterState.restarting`, this module runs before
 each scheduling pass, and reserves free capacity up to the claim. The order in which the old processes exit is therefore irrelevant, and a

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 from core_harness import CoreHarness, a_driver, an_app
+from counted_steps import steps
 
 from sparkd.core import events
 from sparkd.core.entities import JOB_OPTIONS
@@ -213,18 +214,16 @@ def test_repeated_failures_move_a_supervised_driver_with_its_back_off(workers):
 
 @pytest.mark.parametrize("queues", [(), (Queue("default", 100, order="fair"),)], ids=["no queues", "fair"])
 @pytest.mark.parametrize("cores", [1, None])
-@pytest.mark.parametrize("event", ["restart", "retry", "replace", "host loss", "no restart"])
+@pytest.mark.parametrize("event", ["restart", "replace", "host loss", "no restart"])
 def test_a_restarting_driver_gets_its_cores_back_before_a_batch(world, event, cores, queues):
     world = World(world.failovers, queues=queues)
-    options = {"kind": "python", "exclusive": "n", **({"retries": 1} if event == "retry" else {"supervise": True})}
+    options = {"kind": "python", "exclusive": "n", "supervise": True}
     job = world.job(**options)
     old = world.register_app(stream := an_app(cores=cores, max_cores=4, driver_id=job))
     batch = world.register_app(an_app("batch"))
     world.run()
     assert (world.cores(old), world.cores(batch)) == (4, 3)
-    if event == "retry":
-        world.end(job, 1)
-    elif event == "replace":
+    if event == "replace":
         job = world.job(**options, replace=True)
     elif event == "host loss":
         (lost := world.cut_off(job)).lose_host()
@@ -241,6 +240,63 @@ def test_a_restarting_driver_gets_its_cores_back_before_a_batch(world, event, co
     new = world.register_app(replace(stream, driver_id=job))
     world.sync()
     assert (world.cores(new), world.cores(batch), world.cluster.reservations()) == (4, 3, ())
+
+
+@pytest.mark.parametrize("options", [{}, {"exclusive": "n", "replace": True}], ids=["plain", "replacement"])
+def test_a_retry_reserves_nothing_during_its_back_off(world: World, options: dict[str, object]) -> None:
+    if options:
+        world.register_app(an_app(driver_id=world.job(**options), max_cores=1))
+    job = world.job(retries=9, **options)
+    world.run()
+    for backoff_s in (2, 4, 8):
+        world.register_app(an_app(driver_id=job, max_cores=6))
+        world.sync()
+        world.end(job, 1)
+        world.run(1)
+        assert world.driver(job).state.queued and world.cluster.reservations() == ()
+        others = [world.job(cores=4) for _ in world.workers]
+        assert [world.driver(other).state for other in others] == ["RUNNING", "RUNNING"]
+        for other in others:
+            world.end(other, 0)
+        world.run(backoff_s + 3)
+        world.run(0)
+        assert world.driver(job).state == "RUNNING" and world.cluster.reservations() == ()
+
+
+def test_a_job_with_retries_reserves_nothing_after_its_application_has_ended(world: World) -> None:
+    app = world.register_app(an_app(driver_id=world.job(retries=1)))
+    batch = world.register_app(an_app("batch"))
+    world.handle(events.UnregisterApplication(app))
+    world.run()
+    assert world.cores(batch) == 7
+
+
+def test_a_retry_keeps_its_position_before_later_submissions() -> None:
+    world = World(workers=1)
+    retried, second, third = world.job(cores=4, retries=1), world.job(cores=4), world.job(cores=4)
+    world.end(retried, 1)
+    world.run()
+    world.end(second, 0)
+    assert (world.at(retried), world.at(third)) == (("RUNNING", 2), ("SUBMITTED", 1))
+
+
+@pytest.mark.parametrize(("count", "executors"), [(40, 0), (10, 4)])
+def test_ten_times_as_many_simultaneous_retries_cost_at_most_15_times_as_much(count: int, executors: int) -> None:
+    def cost(drivers: int) -> int:
+        world = World(workers=0)
+        for number in range(drivers * (1 + executors) // 10):
+            world.add_worker(f"w{number}", cores=10, memory_mb=16384, features=(JOB_OPTIONS,))
+        jobs = [world.submit(a_driver(retries=1)) for _ in range(drivers)]
+        for job in jobs if executors else ():
+            world.register_app(an_app(driver_id=job, max_cores=executors))
+        world.sync()
+        for job in jobs:
+            world.exit(world.worker_of(job), world.driver(job).ref, 1)
+        counted = steps(world.run)
+        assert {world.at(job) for job in jobs} == {("RUNNING", 2)}
+        return counted
+
+    assert cost(10 * count) <= 15 * cost(count)
 
 
 def test_the_history_drops_the_successes_of_the_largest_user_first(world):
