@@ -28,8 +28,13 @@ def record_restart(driver: Driver, started_ms: int) -> None:
     driver.recent_starts = (*starts[-RESTARTS:], started_ms) if quick else (started_ms,)
 
 
-def in_crash_loop(driver: Driver, now_ms: int) -> bool:
+def has_restarted_often(driver: Driver, now_ms: int) -> bool:
     """Return whether a supervised driver has restarted RESTARTS times in quick succession, and its last start is still recent."""
     starts = driver.recent_starts
+    return len(starts) > RESTARTS and now_ms - starts[-1] <= _window_ms(starts)
+
+
+def in_crash_loop(driver: Driver, now_ms: int) -> bool:
+    """Return whether a driver has restarted often, and is running or waiting for the end of its back-off."""
     restarting = driver.state is DriverState.RUNNING or (driver.state is DriverState.RELAUNCHING and bool(driver.backoff_s))
-    return restarting and len(starts) > RESTARTS and now_ms - starts[-1] <= _window_ms(starts)
+    return restarting and has_restarted_often(driver, now_ms)

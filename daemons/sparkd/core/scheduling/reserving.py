@@ -8,13 +8,14 @@ from dataclasses import replace
 from itertools import islice
 
 from .. import applications, backoff
-from ..entities import Executor, Worker
-from ..resources import Request
+from ..entities import Driver, Executor, Worker
+from ..resources import Request, request_of
 from ..state import ClusterState
 from ..values import Now
-from . import admission, preemption, queue_scheduling
+from . import admission, preemption, queue_scheduling, restarts
 from .queues import ZERO
 from .reservations import CLAIMED, FIRST_EXECUTOR_S, Purpose, Reservation, Tier
+from .scheduler import Demand
 from .victims import Plan, Search
 
 #: Seconds between two reviews, and between the parts of a review that has used up its work budget.
@@ -37,7 +38,7 @@ Key = tuple[str, int | None]
 def review(cluster: ClusterState, now: Now) -> None:
     """Review the reservations if a review is due, and set the timer for the next one."""
     may_reserve = cluster.policy.queues or (cluster.policy.deadlock_prevention and cluster.drivers)
-    if not cluster.reservations and not (may_reserve and (cluster.driver_queue or cluster.demands)):
+    if not cluster.reservations and not (may_reserve and (cluster.driver_queue or cluster.demands or cluster.restarting)):
         cluster.waiting_since.clear()
         return
     if now.boot_s >= cluster.next_review_s:
@@ -67,7 +68,10 @@ def _is_useful(cluster: ClusterState, one: Reservation, now: Now) -> bool:
 
 
 class _Review:
-    """Makes reservations for the requests that have waited for Policy.reservation_delay_s, in the order of the scheduling pass."""
+    """Makes reservations for the requests that have waited for Policy.reservation_delay_s, in the order of the scheduling pass.
+
+    The executors of a restarted driver go first, and do not wait for the delay if they can preempt.
+    """
 
     def __init__(self, cluster: ClusterState, now: Now) -> None:
         self.cluster, self.now, self.allowance = cluster, now, ALLOWANCE
@@ -79,6 +83,8 @@ class _Review:
     def run(self) -> bool:
         """Return False if the work budget is used up. The next review then skips the requests that this review has examined."""
         cluster, now_s, delay_s = self.cluster, self.now.boot_s, self.cluster.policy.reservation_delay_s
+        if self.may_preempt and not self._secure_claims():
+            return False
         ranks = {usage.queue.name: usage.rank for usage in cluster.ledger.usages()}
         waiting = sorted(cluster.waiting_requests(EXAMINED_DRIVERS), key=lambda one: (ranks[one[2].queue], one[0]))
         since = cluster.waiting_since = {key: cluster.waiting_since.get(key, now_s) for _, key, _ in waiting}
@@ -88,6 +94,8 @@ class _Review:
                 overdue = max(waited_s, (self.now.wall_ms - cluster.drivers[key[0]].submitted_ms) / 1000) >= delay_s
             else:
                 overdue = min(waited_s, now_s - cluster.applications[key[0]].granted_s) >= delay_s or waited_s >= GROWING_DELAYS * delay_s
+                driver_id = cluster.applications[key[0]].description.driver_id
+                overdue |= self.may_preempt and restarts.preempts_at_once(cluster, driver_id, self.now)
             if overdue and key not in cluster.reviewed:
                 if not self._examine(key, request, now_s + max(RETRY_S, waited_s)) or self.allowance > 0:
                     cluster.reviewed.add(key)
@@ -97,6 +105,29 @@ class _Review:
         cluster.reviewed.clear()
         cluster.futile_searches.clear()
         return True
+
+    def _secure_claims(self) -> bool:
+        """Preempt for the restarted drivers whose applications have not registered yet. Return False if the work budget is used up."""
+        cluster = self.cluster
+        starting = [cluster.drivers[one] for one in cluster.restarting if restarts.preempts_at_once(cluster, one, self.now)]
+        for driver in sorted(starting, key=lambda one: one.number):
+            if (driver.id, None) not in cluster.reviewed and not cluster.applications_of(driver):
+                cluster.reviewed.add((driver.id, None))
+                self._secure_claim(driver)
+                if self.allowance <= 0:
+                    return False
+        return True
+
+    def _secure_claim(self, driver: Driver) -> None:
+        """Reserve the executors that a driver claims, as far as they are within its queue's guarantee."""
+        cluster = self.cluster
+        if driver.claim is None:
+            return
+        wanted = restarts.unreserved_claim(cluster, driver, driver.claim)
+        request = request_of(wanted.shape, cluster.ledger.queue_of(driver))
+        if cluster.ledger.usage(request.queue).below_guarantee.covers(request.size):
+            search = Search(cluster, driver.id, request, Tier.SECURED, self.now)
+            self._reserve_demand(search, wanted, "restart", None, restarts.expiry(cluster, driver, self.now))
 
     def _examine(self, key: Key, request: Request, until_s: float) -> bool:
         """Make the reservations to which a request is entitled. Return whether any capacity was secured."""
@@ -160,11 +191,16 @@ class _Review:
         return True
 
     def _reserve_executors(self, search: Search, profile_id: int, until_s: float) -> bool:
-        """Reserve one executor. With the tier SECURED, reserve all executors that the application wants within its queue's guarantee."""
-        cluster, plans, made = self.cluster, None, False
+        """Make the reservations for the executors that an application wants and has not secured yet. Return whether any was made."""
+        cluster = self.cluster
         wanted = applications.demand(cluster, cluster.applications[search.owner], profile_id)
         for one in cluster.reservations.of(search.owner):
             wanted = wanted.without(one.request.cores) if one.profile_id == profile_id and one.tier is Tier.SECURED else wanted
+        return self._reserve_demand(search, wanted, "executor", profile_id, until_s)
+
+    def _reserve_demand(self, search: Search, wanted: Demand, purpose: Purpose, profile_id: int | None, until_s: float) -> bool:
+        """Reserve one executor. With the tier SECURED, reserve all wanted executors within the queue's guarantee."""
+        cluster, plans, made = self.cluster, None, False
         while wanted.open:
             owed = cluster.ledger.usage(search.request.queue).below_guarantee
             if made and (search.tier is not Tier.SECURED or self.allowance <= 0 or not owed.covers(search.request.size)):
@@ -178,7 +214,7 @@ class _Review:
             if (plan := search.plan(cluster.workers[known.worker_id])) is not None:
                 heapq.heappush(plans, plan)
                 if plan.cost <= known.cost:
-                    one = Reservation(search.owner, "executor", plan.request, plan.worker_id, search.tier, until_s, profile_id)
+                    one = Reservation(search.owner, purpose, plan.request, plan.worker_id, search.tier, until_s, profile_id)
                     cluster.reserve(one)
                     self._commit([one], plan.victims)
                     wanted, made = wanted.without(plan.request.cores), True

@@ -2,19 +2,21 @@
 
 A driver's record has its claim: the cores that its executors had. While the driver is in `ClusterState.restarting`, this module runs before
 each scheduling pass, and reserves free capacity up to the claim. The order in which the old processes exit is therefore irrelevant, and a
-new leader makes the same reservations. Nothing is preempted.
+new leader makes the same reservations. If too little capacity is free, reserving.py preempts executors while the driver starts.
 """
 
 from __future__ import annotations
 
-from .. import applications, memory_limits
-from ..entities import Application, Claim, Driver
+from .. import applications, crash_loop, memory_limits
+from ..entities import UNLIMITED, Application, Claim, Driver
 from ..resources import Request, needs_of, request_of
 from ..state import ClusterState
+from ..states import DriverState
 from ..values import OR, Now
 from . import admission, queue_scheduling
 from .queues import Size
 from .reservations import Purpose, Reservation, Tier
+from .scheduler import Demand
 
 #: Seconds for which a claim lasts after the application has ended, and again after the driver has restarted.
 CLAIM_S = 120.0
@@ -32,7 +34,39 @@ def serve(cluster: ClusterState, now: Now) -> None:
             del cluster.restarting[driver.id]
 
 
-def _expiry(cluster: ClusterState, driver: Driver, now: Now) -> float:
+def preempts_at_once(cluster: ClusterState, driver_id: str, now: Now) -> bool:
+    """Return whether a driver is starting again, so that its executors preempt others without the reservation delay."""
+    if driver_id not in cluster.restarting:
+        return False
+    driver = cluster.drivers[driver_id]
+    moved_after_failures = bool(driver.backoff_s) and driver.runs <= 1
+    if moved_after_failures or crash_loop.has_restarted_often(driver, now.wall_ms):
+        return False
+    if driver.kill_requested or expiry(cluster, driver, now) <= now.boot_s:
+        return False
+    if driver.state.queued:
+        return _is_secured(cluster, driver)
+    # A claim is also active after an application has ended, although its driver may never restart.
+    restarted = driver.attempt > 1 or driver.runs > 1 or bool(driver.description.replace)
+    recently = now.wall_ms - max(driver.launched_ms, driver.started_ms) < CLAIM_S * 1000
+    return driver.state is DriverState.RUNNING and restarted and recently
+
+
+def _is_secured(cluster: ClusterState, driver: Driver) -> bool:
+    """Return whether a queued driver waits only for the exit of preempted executors."""
+    return bool(cluster.reservations.of(driver.id, "driver")) and not cluster.reservations.has_pending(driver.id)
+
+
+def unreserved_claim(cluster: ClusterState, driver: Driver, claim: Claim) -> Demand:
+    """Return the executors that a driver claims, and that are neither launched nor reserved."""
+    held = [one for one in cluster.reservations.of(driver.id) if one.purpose in ("restart", "first executor")]
+    cores = _missing(cluster, driver, claim) - sum(one.request.cores for one in held)
+    profile = claim.profile
+    return Demand(cores, UNLIMITED, profile.cores, profile.memory_mb, claim.line, needs_of(profile.resource_amounts))
+
+
+def expiry(cluster: ClusterState, driver: Driver, now: Now) -> float:
+    """Return when a restarting driver's claim expires, in Now.boot_s. The first call for a new claim starts its period."""
     if (until_s := cluster.restarting[driver.id]) is None:
         until_s = cluster.restarting[driver.id] = now.boot_s + CLAIM_S
         for one in cluster.reservations.of(driver.id, "restart"):
@@ -52,7 +86,7 @@ def _serve_driver(cluster: ClusterState, driver: Driver, now: Now) -> None:
     request = request_of(driver.needs, cluster.ledger.queue_of(driver))
     own, held = cluster.reservations.of(driver.id, "next attempt"), cluster.reservations.of(driver.id, "restart")
     if cluster.deadlines.due(("driver", driver.id, 0)) is not None:
-        until_s = _expiry(cluster, driver, now) + (driver.backoff_s or 0.0)
+        until_s = expiry(cluster, driver, now) + (driver.backoff_s or 0.0)
         if not own and now.boot_s < until_s:
             slot = cluster.capacity.next_round_robin(request, admission.first_slot(cluster, driver))
             _reserve(cluster, driver, "next attempt", request, slot, until_s)
@@ -60,9 +94,10 @@ def _serve_driver(cluster: ClusterState, driver: Driver, now: Now) -> None:
     cluster.release(*own, *(one for one in held if driver.backoff_s and one.request.size == request.size))
     if not cluster.has_slot(driver.id):
         return
-    for one in cluster.reservations.of(driver.id, "restart"):
-        if cluster.capacity.first(request) < 0 or admission.exceeded_limit(cluster, request):
-            cluster.release(one)
+    if not _is_secured(cluster, driver):
+        for one in cluster.reservations.of(driver.id, "restart"):
+            if cluster.capacity.first(request) < 0 or admission.exceeded_limit(cluster, request):
+                cluster.release(one)
     request = request if held else cluster.requirements(driver)
     if not admission.exceeded_limit(cluster, request, driver=True) and admission.choose_slots(cluster, request):
         queue_scheduling.serve_driver(cluster, driver.id, request, now)
@@ -74,7 +109,7 @@ def _missing(cluster: ClusterState, driver: Driver, claim: Claim) -> int:
 
 def _serve_executors(cluster: ClusterState, driver: Driver, now: Now) -> bool:
     """Launch or reserve the executors that a driver claims. Return False if the claim is met or has expired."""
-    claim, until_s = driver.claim, _expiry(cluster, driver, now)
+    claim, until_s = driver.claim, expiry(cluster, driver, now)
     if claim is None or until_s <= now.boot_s:
         return False
     queue, profile = cluster.ledger.queue_of(driver), claim.profile
@@ -88,8 +123,7 @@ def _serve_executors(cluster: ClusterState, driver: Driver, now: Now) -> bool:
             if wanted.open:  # The application cannot use the capacity that is still free.
                 return True
     unit = Request(profile.cores or 1, profile.memory_mb, claim.line, needs_of(profile.resource_amounts), queue)
-    held = [one for one in cluster.reservations.of(driver.id) if one.purpose in ("restart", "first executor")]
-    left = _missing(cluster, driver, claim) - sum(one.request.cores for one in held)
+    left = unreserved_claim(cluster, driver, claim).cores_left
     while left >= unit.cores and (slot := cluster.capacity.first(unit)) >= 0:
         free = Size(*cluster.capacity.free(cluster.capacity.id_at(slot)))
         cores = profile.cores or memory_limits.affordable_cores(profile, min(left, free.cores), free.memory_mb)
