@@ -9,9 +9,6 @@ from .entities import Application, Driver
 from .states import DriverState
 from .submitter import user_of_driver
 
-#: A driver counts as recently finished for this many milliseconds. During that time, a client may still be polling for its result.
-RECENT_MS = 60_000
-
 
 def _user(driver: Driver) -> str:
     return user_of_driver(driver.description)
@@ -36,27 +33,20 @@ class EvictionOrder:
         if (groups := self._users.get(_user(driver))) and groups[_failed(driver)].pop(driver.id, None) and not any(groups):
             del self._users[_user(driver)]
 
-    def drivers(self, now_ms: int) -> Iterator[Driver]:
+    def drivers(self) -> Iterator[Driver]:
         """Yield the drivers in the order of their eviction. Each belongs to the user who then has the most."""
-        users = (_of_user(successes, failures, now_ms) for successes, failures in self._users.values())
+        users = (_of_user(successes, failures) for successes, failures in self._users.values())
         return (driver for _, driver in heapq.merge(*users, key=lambda one: (-one[0], _failed(one[1]), one[1].end_order)))
 
 
-def _of_user(successes: dict[str, Driver], failures: dict[str, Driver], now_ms: int) -> Iterator[tuple[int, Driver]]:
-    """Yield a user's successes and then the failures, each with the number of records that the user still has."""
-    total = len(successes) + len(failures)
+def _of_user(successes: dict[str, Driver], failures: dict[str, Driver]) -> Iterator[tuple[int, Driver]]:
+    """Yield a user's drivers, each with the number of records that the user still has.
 
-    def ordered() -> Iterator[Driver]:
-        recent = []
-        for index, driver in enumerate(successes.values()):
-            # A history full of failures must not drop a success before its client has read the result.
-            if len(successes) - index <= total // 10 and now_ms - driver.ended_ms < RECENT_MS:
-                recent.append(driver)
-            else:
-                yield driver
-        yield from heapq.merge(failures.values(), recent, key=lambda driver: driver.end_order)
-
-    return zip(range(total, 0, -1), ordered(), strict=True)
+    Each driver is the oldest of the group that is then larger, or a success if both are equal. Neither group can displace the other.
+    """
+    groups = (enumerate(group.values(), -len(group)) for group in (successes, failures))
+    ordered = (driver for _, driver in heapq.merge(*groups, key=lambda one: one[0]))
+    return zip(range(len(successes) + len(failures), 0, -1), ordered, strict=True)
 
 
 def applications_to_drop(completed: Iterable[Application]) -> Iterator[str]:

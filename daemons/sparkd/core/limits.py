@@ -14,7 +14,6 @@ from dataclasses import replace
 from .codec import encode
 from .effects import Write
 from .entities import Application, Driver
-from .history import RECENT_MS as RECENT_MS
 from .state import ClusterState
 from .submitter import user_of_driver
 from .usage import HEADER_BYTES, Category
@@ -30,6 +29,8 @@ LARGEST_RECORD = 512 * 1024
 #: At most this many records of completed drivers and applications are evicted to make space for one new record. That is enough space for
 #: the largest possible record.
 MAX_EVICTIONS = 1_500
+#: A driver counts as recently finished for this many milliseconds. During that time, a client may still be polling for its result.
+RECENT_MS = 60_000
 #: A full store does not evict a recently finished driver (see RECENT_MS). Instead, it removes the command line from the driver's record if
 #: the record is larger than this many bytes.
 RESULT_BYTES = 4 * 1024
@@ -94,7 +95,7 @@ def _evict_history(cluster: ClusterState, target: int, now: Now) -> bool:
         return False
     tolerated = cluster.policy.max_store_bytes - cluster.usage.total
     evicted: dict[str, list[str]] = {"driver": [], "application": []}
-    for count, (_, kind, entity_id) in enumerate(_eviction_order(cluster, now)):
+    for count, (_, kind, entity_id) in enumerate(_eviction_order(cluster)):
         # Stop at MAX_EVICTIONS so that one submission cannot block the leader for long. If the size limit was lowered a lot, the store
         # shrinks gradually over several submissions.
         if excess <= 0 or count == MAX_EVICTIONS:
@@ -120,7 +121,7 @@ def _drop_command_line(cluster: ClusterState, driver: Driver) -> int:
     return _size(driver)
 
 
-def _eviction_order(cluster: ClusterState, now: Now) -> Iterator[tuple[int, str, str]]:
-    drivers = ((driver.end_order, "driver", driver.id) for driver in cluster.evictable.drivers(now.wall_ms))
+def _eviction_order(cluster: ClusterState) -> Iterator[tuple[int, str, str]]:
+    drivers = ((driver.end_order, "driver", driver.id) for driver in cluster.evictable.drivers())
     applications = ((app.end_order, "application", app.id) for app in cluster.completed_applications.values())
     return heapq.merge(drivers, applications)

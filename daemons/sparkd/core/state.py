@@ -572,7 +572,7 @@ class ClusterState:
         self.restarting.pop(driver.id, None)
         self.deadlines.drop(("timeout", driver.id, 0))
         if excess := len(_to_trim(self.completed_drivers, self.policy.retained_drivers)):
-            self.forget_drivers([old.id for old in islice(self.evictable.drivers(now.wall_ms), excess)])
+            self.forget_drivers([old.id for old in islice(self.evictable.drivers(), excess)])
         self.completed_drivers[driver.id] = driver
         self.index_driver(driver)
         self.touch("driver", driver.id)

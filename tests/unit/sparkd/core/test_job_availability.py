@@ -299,14 +299,28 @@ def test_ten_times_as_many_simultaneous_retries_cost_at_most_15_times_as_much(co
     assert cost(10 * count) <= 15 * cost(count)
 
 
-def test_the_history_drops_the_successes_of_the_largest_user_first(world):
+def test_the_history_drops_from_the_larger_group_of_the_largest_user(world):
     world = World(world.failovers, retained_drivers=5)
     jobs = []
     for user, code in [("ada", 0), ("bob", 1), ("bob", 1), *[("bob", 0)] * 5, *[("bob", 1)] * 3]:
         jobs.append(world.job(owner=user))
         world.end(jobs[-1], code)
         world.run(0)
-    assert list(world.cluster.completed_drivers) == [jobs[0], jobs[2], *jobs[-3:]]
+    assert list(world.cluster.completed_drivers) == [jobs[0], *jobs[-4:]]
+
+
+@pytest.mark.parametrize(("old_code", "new_code"), [(1, 0), (0, 1)], ids=["old failures", "old successes"])
+def test_old_and_new_results_share_the_history(world: World, old_code: int, new_code: int) -> None:
+    world = World(world.failovers, retained_drivers=10)
+    jobs = []
+    for code in [old_code] * 10 + [new_code] * 10:
+        jobs.append(world.job())
+        world.end(jobs[-1], code)
+        world.run(0)
+        world.pass_time(61)
+    # If both groups are equal, a success is dropped.
+    old_kept = 5 if old_code else 4
+    assert list(world.cluster.completed_drivers) == jobs[10 - old_kept : 10] + jobs[10 + old_kept :]
 
 
 @pytest.mark.parametrize("options", [{"retries": 0}, {"exclusive": "n"}, {"grace_s": 0.0}])
