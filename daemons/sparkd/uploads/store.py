@@ -13,7 +13,8 @@ import shutil
 import threading
 import time
 import uuid
-from collections.abc import Mapping
+from collections import OrderedDict
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from ..coordination.files import sync_directory
@@ -52,8 +53,8 @@ class Incoming:
         self.size, self.received = size, 0
         self._target, self._digest, self._durable = target, digest, durable
         self._hash, self._flushed = hashlib.sha256(), 0
-        self._temporary = target.with_name(f".{uuid.uuid4().hex}.part")
-        self._file = self._temporary.open("xb")
+        self.temporary = target.with_name(f".{uuid.uuid4().hex}.part")
+        self._file = self.temporary.open("xb")
 
     def write(self, chunk: bytes) -> None:
         """Append data."""
@@ -77,7 +78,7 @@ class Incoming:
         if self._durable:
             self._flush()
         self._file.close()
-        self._temporary.replace(self._target)
+        self.temporary.replace(self._target)
         if self._durable:
             sync_directory(self._target.parent)
 
@@ -86,7 +87,7 @@ class Incoming:
         with contextlib.suppress(OSError):
             self._file.close()
         with contextlib.suppress(OSError):
-            self._temporary.unlink()
+            self.temporary.unlink()
 
 
 class Store:
@@ -97,6 +98,10 @@ class Store:
         self.incoming: dict[str, Incoming] = {}
         self._refreshed_s = 0.0  # The Unix time of the last complete refresh.
         self._lock = threading.RLock()
+        # The size of each stored file, oldest first. Each refresh rebuilds this index, because other masters may share the directory.
+        self._sizes: OrderedDict[Path, int] = OrderedDict()
+        self._stored_bytes = 0
+        self._scanned = False
 
     def keep(self, files: Mapping[str, int]) -> dict[str, int]:
         """Refresh the time of these files, and return the missing ones."""
@@ -113,41 +118,67 @@ class Store:
         """Record that `keep` was just called for all files in use, and delete the expired files."""
         with self._lock:
             self._refreshed_s = time.time()
-            for modified_s, _, path in self._files():
-                if modified_s < self._refreshed_s - RETENTION_S:
-                    path.unlink(missing_ok=True)
+            self._scan()
+            for path, _ in list(self._files_older_than(self._refreshed_s - RETENTION_S)):
+                self._delete(path)
 
-    def _files(self) -> list[tuple[float, int, Path]]:
-        """Return the time, size and path of each file, oldest first."""
+    def _scan(self) -> None:
+        """Rebuild the index from the directory, without the files that are being received."""
         found = []
-        for path in self.directory.glob("*"):
+        for path in set(self.directory.glob("*")) - {each.temporary for each in self.incoming.values()}:
             with contextlib.suppress(FileNotFoundError):
                 status = path.stat()
                 found.append((status.st_mtime, status.st_size, path))
-        return sorted(found)
+        self._sizes = OrderedDict((path, size) for _, size, path in sorted(found))
+        self._stored_bytes = sum(self._sizes.values())
+        self._scanned = True
+
+    def _files_older_than(self, time_s: float) -> Iterator[tuple[Path, int]]:
+        """Yield the path and size of the oldest indexed files. Stop at a file that was refreshed or deleted after the last scan."""
+        for path, size in self._sizes.items():
+            try:
+                if path.stat().st_mtime >= time_s:
+                    return
+            except FileNotFoundError:
+                return
+            yield path, size
+
+    def _delete(self, path: Path) -> None:
+        path.unlink(missing_ok=True)
+        self._stored_bytes -= self._sizes.pop(path)
 
     def make_space(self, size: int) -> None:
         """Delete the oldest unused files until `size` more bytes fit. Raises NoSpace, and then deletes nothing."""
         with self._lock:
             self.directory.mkdir(mode=0o750, exist_ok=True)
-            files, settings = self._files(), self._settings
-            needed = size + sum(each.size - each.received for each in self.incoming.values())
-            over_quota = needed + sum(file[1] for file in files) - settings.max_store_bytes
-            over_disk = needed + settings.min_free_bytes - shutil.disk_usage(self.directory).free
-            excess, victims = max(over_quota, over_disk), []
-            for modified_s, length, path in files:
-                if excess > 0 and modified_s < self._refreshed_s - GRACE_S:
-                    excess -= length
-                    victims.append(path)
-            if excess > 0:
-                why = f"the files that jobs have used in the last {GRACE_S / 60 + 1:g} minutes would exceed "
-                why += f"{size_text(settings.max_store_bytes)}; try again later, or raise spark.sparkd.uploads.maxStoreSize"
-                if over_disk > over_quota:
-                    why = f"the disk of {self.directory} must keep {size_text(settings.min_free_bytes)} free; free some space, or lower "
-                    why += "spark.sparkd.uploads.minFreeSpace"
-                raise NoSpace(f"There is no space for {size_text(size)} of uploads: {why}")
-            for path in victims:
-                path.unlink(missing_ok=True)
+            if self._scanned:
+                with contextlib.suppress(NoSpace):  # The index may be outdated, so only a new scan can reject a file.
+                    self._evict(size)
+                    return
+            self._scan()
+            self._evict(size)
+
+    def _evict(self, size: int) -> None:
+        """Make space for `size` more bytes according to the index. Raises NoSpace."""
+        settings, incoming = self._settings, self.incoming.values()
+        over_quota = size + sum(each.size for each in incoming) + self._stored_bytes - settings.max_store_bytes
+        unwritten = size + sum(each.size - each.received for each in incoming)
+        over_disk = unwritten + settings.min_free_bytes - shutil.disk_usage(self.directory).free
+        excess, victims = max(over_quota, over_disk), []
+        for path, length in self._files_older_than(self._refreshed_s - GRACE_S):
+            if excess <= 0:
+                break
+            excess -= length
+            victims.append(path)
+        if excess > 0:
+            why = f"the files that jobs have used in the last {GRACE_S / 60 + 1:g} minutes would exceed "
+            why += f"{size_text(settings.max_store_bytes)}; try again later, or raise spark.sparkd.uploads.maxStoreSize"
+            if over_disk > over_quota:
+                why = f"the disk of {self.directory} must keep {size_text(settings.min_free_bytes)} free; free some space, or lower "
+                why += "spark.sparkd.uploads.minFreeSpace"
+            raise NoSpace(f"There is no space for {size_text(size)} of uploads: {why}")
+        for path in victims:
+            self._delete(path)
 
     def begin(self, digest: str, size: int) -> Incoming:
         """Reserve space for a file. The caller must call `end` afterwards. Raises TransferError."""
@@ -169,6 +200,11 @@ class Store:
         return digest
 
     def end(self, digest: str) -> None:
-        """Release the reservation of `begin`."""
+        """Release the reservation of `begin`, and add the file to the index if it was stored."""
         with self._lock:
             self.incoming.pop(digest).close()
+            path = self.directory / digest
+            with contextlib.suppress(FileNotFoundError):
+                size = path.stat().st_size
+                self._stored_bytes += size - self._sizes.pop(path, 0)
+                self._sizes[path] = size

@@ -8,11 +8,13 @@ import os
 import socket
 import time
 from dataclasses import asdict, dataclass, replace
+from pathlib import Path
 from types import SimpleNamespace
 
 import aiohttp
 import pytest
 from async_polling import until
+from counted_steps import steps
 from http_fakes import ME, WORKER, FakeMaster, master_settings
 
 from sparkd.client import Client, ClientError, Uploads
@@ -280,4 +282,66 @@ def test_a_full_store_explains_that_recently_used_files_count(tmp_path):
     files = store.Store(tmp_path, UploadSettings(10, 10, 0))
     files.refreshed()
     with pytest.raises(store.NoSpace, match="used in the last 3 minutes"):
+        files.make_space(1)
+
+
+def old_files(directory: Path, count: int) -> list[Path]:
+    """Create unused files of 10 bytes, and return them oldest first."""
+    directory.mkdir(exist_ok=True)
+    paths = [directory / f"{number:064x}" for number in range(count)]
+    for number, path in enumerate(paths):
+        path.write_bytes(bytes(10))
+        os.utime(path, (time.time() - 9000 + number,) * 2)
+    return paths
+
+
+@pytest.mark.parametrize("spare_bytes", [1000, 0], ids=["free space", "full"])
+def test_saving_a_log_does_not_slow_down_as_the_store_grows(tmp_path: Path, spare_bytes: int) -> None:
+    def cost(count: int) -> int:
+        old_files(tmp_path / str(count), count)
+        files = store.Store(tmp_path / str(count), UploadSettings(10, 10 * count + spare_bytes, 0))
+        files.refreshed()
+        counted = steps(lambda: [files.add(b"%010d" % number) for number in range(5)])
+        assert len(list(files.directory.iterdir())) == count + (5 if spare_bytes else 0)
+        return counted
+
+    assert cost(200) <= 1.1 * cost(20)
+
+
+def test_each_stored_file_counts_once_toward_the_quota(tmp_path: Path) -> None:
+    (unused,) = old_files(tmp_path, 1)
+    files = store.Store(tmp_path, UploadSettings(10, 30, 0))
+    files.refreshed()
+    files.add(b"a" * 10)
+    files.add(b"a" * 10)
+    files.begin("aborted", 10).write(bytes(5))
+    files.end("aborted")
+    files.add(b"b" * 10)
+    assert unused.exists()
+    files.add(b"c" * 10)
+    assert not unused.exists()
+    with pytest.raises(store.NoSpace):
+        files.add(b"d")
+
+
+def test_changes_after_the_last_scan_neither_lose_a_used_file_nor_reject_a_new_file(tmp_path: Path) -> None:
+    used, unused = old_files(tmp_path, 2)
+    files = store.Store(tmp_path, UploadSettings(10, 20, 0))
+    files.refreshed()
+    files.keep({used.name: 10})
+    first = tmp_path / files.add(b"a" * 10)
+    assert used.exists() and not unused.exists()
+    first.unlink()
+    assert {used, tmp_path / files.add(b"b" * 10)} == set(tmp_path.iterdir())
+
+
+def test_a_refresh_deletes_expired_files_and_counts_the_files_of_another_master(tmp_path: Path) -> None:
+    (expired,) = old_files(tmp_path, 1)
+    os.utime(expired, (time.time() - store.RETENTION_S - 1,) * 2)
+    files = store.Store(tmp_path, UploadSettings(10, 20, 0))
+    files.make_space(1)
+    (tmp_path / "other").write_bytes(bytes(20))
+    files.refreshed()
+    assert not expired.exists()
+    with pytest.raises(store.NoSpace):
         files.make_space(1)
