@@ -64,12 +64,16 @@ def own_state(layout: Layout, settings: WorkerSettings, now: Origin) -> State | 
     if not _can_listen(now, 0):  # The state must survive a DNS outage, and the time until site.yml corrects the address.
         raise WorkDirError(f"the worker cannot listen on {now.host} (SPARK_WORKER_HOST); use a name or an address of this host")
     log.warning("event=copied_state_discarded original=%s why=the worker's name or address has changed", stored.worker_id)
+    attempts = list(layout.runs.glob("*/[de]*"))
     for path in set(layout.control.iterdir()) - {layout.state, layout.control / "lock", layout.control / "lost+found"}:
         if path.is_dir() and not path.is_symlink():
             shutil.rmtree(path)
         else:
             path.unlink()
     layout.make()
+    # The cleanup removes only job directories that have a control directory. An empty control directory starts no process.
+    for attempt in attempts:
+        attempt.mkdir(mode=0o700, parents=True, exist_ok=True)
     shim.sync_directory(str(layout.control))
     layout.state.unlink()  # This file is removed last, so that the next start completes an interrupted removal.
     return None

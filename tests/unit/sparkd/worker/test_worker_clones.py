@@ -6,13 +6,14 @@ import json
 import shutil
 import signal
 import socket
+import time
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from worker_harness import Master, Separate, ref, settings, shell, until, working
 
-from sparkd.processes import identity, shim
+from sparkd.processes import cleanup, identity, shim
 from sparkd.processes.control_dir import where
 from sparkd.processes.files import Origin, WorkDirError
 from sparkd.worker.daemon import Worker
@@ -69,6 +70,27 @@ async def test_which_changes_keep_the_id(tmp_path: Path, monkeypatch: pytest.Mon
         }[change]()
     async with working(replace(given, host="127.0.0.2") if "address" in changes else given) as worker:
         assert (worker.worker_id() == original.worker_id()) == kept
+
+
+async def test_job_directories_are_cleaned_up_after_the_identity_is_discarded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    master = await Master().start()
+    given = settings(tmp_path / "work", master.port)
+    async with working(replace(given, id_pattern="original-%s-%s-%d")):
+        first = await master.registered()
+        master.launch(shell("echo 42 > result"))
+        await master.report("FINISHED")
+    monkeypatch.setattr(shim, "boot_id", lambda: "next")
+    monkeypatch.setattr(socket, "gethostname", lambda: "other")
+    async with working(given):
+        second = await master.registered(2)
+    await master.stop()
+    assert second.worker.id != first.worker.id and not second.processes
+    layout = where(given.work_dir)
+    directory = layout.process(ref().owner, ref().number)
+    assert (directory / "result").exists() and not any(layout.attempt(ref()).iterdir())
+    assert cleanup.clean(layout, (), 60, time.time()) == 0
+    assert cleanup.clean(layout, (), 60, time.time() + 120) == 1
+    assert not directory.parent.exists()
 
 
 def test_the_same_name_at_another_address_is_a_copy() -> None:
