@@ -35,7 +35,8 @@ def targets_of(paths: Iterable[str], directory: str, overwrite: bool, option: st
         if not nearest.is_dir() or not os.access(nearest, os.W_OK):
             raise UsageError(f"{what}: {nearest} is not a directory that you can write to")
         if not overwrite and (existing := fetching.first_file(target)):
-            raise UsageError(f"{what}: the path already has files, such as {existing}; move them, or pass --overwrite to delete them all")
+            advice = "move them" if option else "keep them by fetching with --to NEW_DIRECTORY"
+            raise UsageError(f"{what}: the path already has files, such as {existing}; {advice}, or pass --overwrite to delete them all")
         if not any(Path(name).is_relative_to(other) for other in targets):
             targets[name] = target
     return targets

@@ -92,14 +92,15 @@ class Results:
             try:
                 download("submit", client, row["id"], self.targets, self._args.overwrite)
             except (ClientError, OSError) as error:
-                advice = f"To try again, run: {self._fetch_command(row['id'], self.targets, self._args.overwrite)}"
+                command = self._fetch_command(row["id"], self.targets, self._args.working_dir, self._args.overwrite)
+                advice = f"To try again, run: {command}"
                 if getattr(error, "status", 0) == 404:
                     advice = f"Make the program write to that relative path. `sparkd fetch {row['id']}` lists the paths that it wrote."
                 raise Failure(plain(f"The job succeeded, but no output was fetched. {str(error).rstrip('.')}. {advice}")) from error
 
-    def _fetch_command(self, driver_id: str, names: Iterable[str], overwrite: bool = False) -> str:
+    def _fetch_command(self, driver_id: str, names: Iterable[str], directory: str, overwrite: bool = False) -> str:
         args, names = self._args, [f"./{name}" if name.startswith("-") else name for name in names]
-        given = {"--to": "" if os.path.normpath(args.working_dir) == "." else args.working_dir}
+        given = {"--to": "" if os.path.normpath(directory) == "." else directory}
         given |= {"--masters": args.masters, "--token-file": args.token_file, "--ca-file": args.ca_file}
         options = [str(word) for option in given.items() if option[1] for word in option]
         return shlex.join(["sparkd", "fetch", driver_id, *names, *options, *(["--overwrite"] if overwrite else [])])
@@ -114,6 +115,16 @@ class Results:
             report(f"sparkd submit: warning: The driver changed or deleted uploaded files: {', '.join(found['changed'])}. {effect}")
         if new := [name for name in found["new"] if not any(Path(name).is_relative_to(other) for other in fetched)]:
             listed = ", ".join(new) + (", ..." if found["more"] else "")
-            report(
-                f"sparkd submit: The job left new files on its worker: {listed}. To get them, run: {self._fetch_command(driver_id, new)}"
-            )
+            directory = self._args.working_dir if self._can_fetch_in_place(new) else f"results-{driver_id}"
+            command = self._fetch_command(driver_id, new, directory)
+            report(f"sparkd submit: The job left new files on its worker: {listed}. To get them, run: {command}")
+
+    def _can_fetch_in_place(self, names: list[str]) -> bool:
+        """Return whether these paths can be fetched into the project without replacing local files or the job's --output."""
+        from .fetch import targets_of
+
+        try:
+            targets_of(names, self._args.working_dir, overwrite=False)
+        except (UsageError, OSError):
+            return False
+        return not any(Path(output).is_relative_to(name) for output in self.targets for name in names)

@@ -3,6 +3,7 @@
 import hashlib
 import json
 import re
+import shlex
 import sys
 
 import pytest
@@ -82,6 +83,21 @@ def test_outputs_are_replaced_only_after_the_job_and_all_transfers_have_succeede
     assert files(tmp_path) == first
     assert "left new files" not in sparkd(*job(both.format(3), *outputs, "--overwrite")).err
     assert files(tmp_path) == {"out/part-3": "3\n", "résumé & co/a.txt": "3\n"}
+
+
+@pytest.mark.parametrize("local", ["ignored file", "output", "nothing"])
+def test_the_suggested_fetch_works_and_keeps_local_files(sparkd, tmp_path, local):
+    (tmp_path / ".sparkdignore").write_text("*.db\n")
+    (tmp_path / "data").mkdir()
+    if local == "ignored file":
+        (tmp_path / "data/raw.db").write_text("the only copy")
+    options = ("--output", "data/1.txt") if local == "output" else ()
+    output = sparkd(*job("mkdir -p data; for n in 1 2 3 4 5 6; do echo $n >data/$n.txt; done", *options))
+    before, driver = files(tmp_path), driver_of(output)
+    sparkd(*shlex.split(re.search(r"To get them, run: sparkd (.*)", output.err)[1]))
+    directory = "data" if local == "nothing" else f"results-{driver}/data"
+    assert files(tmp_path) == before | {f"{directory}/{number}.txt": f"{number}\n" for number in range(1, 7)}
+    assert "--to NEW_DIRECTORY" in sparkd("fetch", driver, "data", code=2).err
 
 
 def test_output_runs_spark_in_the_driver_and_works_with_wait(sparkd, tmp_path):
