@@ -26,10 +26,12 @@ zookeeper:
 
 # One master is the leader, and the others are standbys. Several masters need spark_recovery_mode ZOOKEEPER or, with sparkd, FILESYSTEM on
 # a shared directory. Any other setup is rejected, because every master would act as the leader.
+# The leader accepts a project only when a standby has a copy of its files. With three masters, submissions continue after a host is lost.
 spark_masters:
   hosts:
     spark-a: {}
     spark-b: {}
+    spark-c: {}
 
 # A host can be in several groups. A worker offers all cores, and the memory that the system and the host's other services leave (see
 # docs/hosts.md). Resources and ports can be set per host, here or in host_vars/NAME.yml:

@@ -113,7 +113,7 @@ def test_groups_of_the_single_host() -> None:
 def test_groups_of_the_example() -> None:
     assert groups("example") == {
         "zookeeper": ["spark-a", "spark-b", "spark-c"],
-        "spark_masters": ["spark-a", "spark-b"],
+        "spark_masters": ["spark-a", "spark-b", "spark-c"],
         "spark_workers": ["spark-a", "spark-b", "spark-c"],
     }
 
@@ -143,7 +143,7 @@ def test_single_host_needs_no_ensemble(tmp_path: Path) -> None:
 def test_a_per_host_port_is_in_the_master_url_of_all_hosts(tmp_path: Path) -> None:
     (tmp_path / "more.ini").write_text("spark-b spark_master_port=7078\n[spark_clients]\nspark-e\n")
     hosts = computed("example", tmp_path, "-i", str(tmp_path / "more.ini"))
-    assert {values["cluster_master_url"] for values in hosts.values()} == {"spark://spark-a:7077,spark-b:7078"}
+    assert {values["cluster_master_url"] for values in hosts.values()} == {"spark://spark-a:7077,spark-b:7078,spark-c:7077"}
     assert hosts["spark-b"]["spark_master_port"] == 7078
     assert [host for host, values in hosts.items() if not values["cluster_has_spark"]] == []
     assert hosts["spark-e"]["cluster_clients"] == ["spark-e"]
