@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -348,3 +349,29 @@ def test_frequent_suspensions_of_all_masters_together_are_a_warning(mode: str, v
     (warning,) = result["warnings"]
     assert result["healthy"] and "6 times" in warning and variable in warning
     assert report({"a": {"suspensions": 5}, "b": {"suspensions": suspensions.parse("sparkd_is_leader 0.0")}}, cluster)["warnings"] == []
+
+
+@pytest.mark.parametrize(
+    ("standby", "problem"),
+    [(None, "host_lost"), ({"master": down()}, "master_down"), ({"master": master("STANDBY") | {"not_ready": "x"}}, "standby_not_ready")],
+)
+def test_without_a_standby_uploads_need_single_copy(standby: dict[str, Any] | None, problem: str) -> None:
+    result = report({"b": standby}, replace(CLUSTER, daemons="sparkd"))
+    (warning,) = result["warnings"]
+    assert "--single-copy" in warning and "third master" in warning
+    assert codes(result) == [problem]
+
+
+def test_single_copy_is_not_mentioned_if_uploads_need_no_standby_or_have_one() -> None:
+    sparkd = replace(CLUSTER, daemons="sparkd")
+    leader, lost = Host("a", GROUPS["a"], probes()["a"]), Host("b", GROUPS["b"], None, "no route")
+    results = {
+        "standby": report({}, sparkd),
+        "no leader": report({"a": None, "b": None}, sparkd),
+        "apache": report({"b": None}),
+        "shared directory": report({"b": None}, replace(sparkd, recovery_mode="FILESYSTEM")),
+        "one master": judge(sparkd, [leader]),
+        "third master": judge(sparkd, [leader, lost, Host("c", GROUPS["b"], probes()["b"])]),
+        "third master outside --limit": judge(sparkd, [leader, lost, Host("c", GROUPS["b"], asked=False)]),
+    }
+    assert [name for name, result in results.items() if result["warnings"]] == []

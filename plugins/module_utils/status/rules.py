@@ -139,6 +139,9 @@ def judge(cluster: Cluster, inventory: Sequence[Host], now_s: float = 0.0) -> di
     partial = frozenset[str]().union(*(host.groups for host in inventory if not host.asked))
     masters = [host for host in hosts if MASTER in host.groups]
     leader = _check_masters(cluster, masters, MASTER not in partial, found)
+    standbys = [host.name for host in masters if (own := _part(host, "master")).get("status") == "STANDBY" and not own.get("not_ready")]
+    if leader and not standbys and MASTER not in partial:
+        _warn_of_single_copy(cluster, len(masters), found)
     listed = {worker["id"]: worker for worker in _part(leader, "master").get("workers", [])}
     away = _away(hosts, listed.values())
     _check_hosts([host for host in hosts if host.name not in away], found)
@@ -160,7 +163,6 @@ def judge(cluster: Cluster, inventory: Sequence[Host], now_s: float = 0.0) -> di
     found.warnings += last_backup.warnings(probes.values(), now_s)
     found.warnings += suspensions.warnings(probes, cluster.recovery_mode)
     page = _part(leader, "master") if leader else {}
-    standbys = [host.name for host in masters if (own := _part(host, "master")).get("status") == "STANDBY" and not own.get("not_ready")]
     login = _login(cluster, [leader] if leader else masters)
     proxy_url = page.get("web_url", "") if cluster.secure else None
     report: dict[str, Any] = {
@@ -351,6 +353,13 @@ def _check_masters(cluster: Cluster, masters: Sequence[Host], complete: bool, fo
             fix = f"the masters need ZooKeeper to elect a leader; check the ensemble, then the masters' logs: {_log(None, 'spark-master')}"
         found.problem("no_leader", "", "no master is ALIVE", fix)
     return alive[0] if len(alive) == 1 else None
+
+
+def _warn_of_single_copy(cluster: Cluster, masters: int, found: _Findings) -> None:
+    """Warn if a leader without a standby rejects uploads. A single master, or masters that share a directory, need no second copy."""
+    if cluster.daemons == "sparkd" and cluster.recovery_mode == "ZOOKEEPER" and masters > 1:
+        advice = ". With a third master, uploads continue after the loss of any one host" if masters == 2 else ""
+        found.warnings.append(f"no standby is ready, so submissions that upload files need sparkd submit --single-copy{advice}")
 
 
 def _check_workers(
