@@ -35,7 +35,7 @@ class Stream(CoreHarness):
         self.register()
         if together:
             self.add_worker("b", 6, 16384, features=(JOB_OPTIONS,))
-        self.register_app(an_app("batch", max_cores=9))
+        self.batch = self.register_app(an_app("batch", max_cores=9))
         self.run(200)
 
     def run(self, seconds: int) -> None:
@@ -200,14 +200,32 @@ def test_an_application_that_ends_long_after_a_restart_preempts_nothing() -> Non
     assert stream.preempted == 0
 
 
-def test_a_driver_that_moves_after_repeated_failures_preempts_nothing() -> None:
+def test_a_driver_that_is_being_killed_preempts_nothing() -> None:
     stream = Stream()
     stream.lose_application_with_other_worker()
+    stream.kill(stream.job)
+    stream.restart_on_worker(2)
+    stream.pass_time(START_S)
+    assert (stream.driver(stream.job).state, stream.preempted) == ("RUNNING", 0)
+
+
+def test_a_claim_preempts_although_no_other_request_waits() -> None:
+    stream = Stream()
+    stream.handle(events.RequestExecutors(0, stream.batch, ((0, 5),)))
+    stream.cut_power()
+    stream.await_relaunch()
+    stream.run(2)
+    assert stream.preempted == 2
+
+
+def test_a_driver_that_moves_after_repeated_failures_preempts_nothing() -> None:
+    stream = Stream(executor_cores=2)
+    stream.lose_application_with_other_worker()
+    stream.handle(events.RequestExecutors(0, stream.batch, ((0, 0),)))
     stream.add_worker("c", 1, 16384, features=(JOB_OPTIONS,))
     driver = stream.driver(stream.job)
     failed = ProcessReport(driver.ref, "RUNNING", *driver.shape, runs=3, exit_code=1, backoff_s=4.0)
     stream.handle(events.ProcessChanged(driver.worker_id, failed))
-    stream.add_worker("d", 1, 16384, features=(JOB_OPTIONS,))
     stream.await_relaunch()
     stream.run(START_S)
     assert stream.preempted == 0
