@@ -3,6 +3,7 @@
 import functools
 import http.server
 import shutil
+import subprocess
 import tarfile
 import threading
 import zipfile
@@ -96,3 +97,20 @@ def test_errors_name_the_module_or_the_rejected_login(variables, tmp_path):
     with pytest.raises(ArtifactError, match="HTTP 401") as rejected:
         maven.locked(variables | {"spark_maven_repositories": urls}, {})
     assert "hidden" not in f"{missing.value} {rejected.value}"
+
+
+@pytest.mark.parametrize("version", ["4.3.0", "3.5.9"])
+def test_the_default_repository_is_the_one_that_ivy_uses(version, tmp_path):
+    ivy = next(spark_home(version).glob("jars/ivy-*"))
+    statement = "System.out.print(org.apache.ivy.plugins.resolver.IBiblioResolver.DEFAULT_M2_ROOT);"
+    (tmp_path / "Root.java").write_text(f"class Root {{ public static void main(String[] arguments) {{ {statement} }} }}")
+    root = subprocess.run(["java", "-cp", ivy, tmp_path / "Root.java"], capture_output=True, text=True, check=True).stdout
+    assert f"{maven.default_repository(ivy)}/" == root
+
+
+def test_a_spark_without_a_usable_ivy_is_rejected(tmp_path):
+    write_jar(tmp_path / "other.jar", "Other")
+    write_jar(tmp_path / "without-url.jar", "org/apache/ivy/plugins/resolver/IBiblioResolver")
+    for name in ("missing.jar", "other.jar", "without-url.jar"):
+        with pytest.raises(ArtifactError, match="spark_extra_jars"):
+            maven.default_repository(tmp_path / name)

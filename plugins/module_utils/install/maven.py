@@ -2,29 +2,37 @@
 
 from __future__ import annotations
 
-import contextlib
 import hashlib
-import http.client
-import http.server
 import os
 import re
-import secrets
 import shutil
 import subprocess
 import tarfile
 import tempfile
-import threading
 import zipfile
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any
 
 from ansible.module_utils.common.warnings import warn
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts, connectors, spark_extras, spark_layout
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
+    artifacts,
+    connectors,
+    maven_relay,
+    spark_extras,
+    spark_layout,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
 
 TIMEOUT_S = 3600
+#: A jar is redundant if Spark has more than this share of its classes. Another release of a library has a few other classes.
+_REDUNDANT_SHARE = 0.9
+#: Spark's jars with these prefixes are excluded by name, which saves their download. Other names are ambiguous, so their classes decide.
+_SPARK_MODULES = ("spark-", "scala-", "hadoop-")
+_IVY_JAR = "ivy.jar"
+_IVY_RESOLVER = "org/apache/ivy/plugins/resolver/IBiblioResolver.class"
 _SETTINGS = """<ivysettings><settings defaultResolver="relay"/><caches defaultCacheDir="${user.dir}/cache"/>
 <resolvers><ibiblio name="relay" m2compatible="true" root="{url}"/></resolvers></ivysettings>"""
 _MODULE = """<ivy-module version="2.0" xmlns:m="http://ant.apache.org/ivy/maven"><info organisation="spark-ha" module="connectors"/>
@@ -32,23 +40,51 @@ _MODULE = """<ivy-module version="2.0" xmlns:m="http://ant.apache.org/ivy/maven"
 _LAYOUT = "jars/[orgPath]/[module]/[revision]/[artifact]-[revision](-[classifier]).[ext]"
 
 
+@dataclass(frozen=True, order=True)
+class _Module:
+    """A Maven module without its version. The group * matches every group."""
+
+    group: str
+    name: str
+
+
+@dataclass(frozen=True)
+class _Dependency:
+    """One release of a module."""
+
+    module: _Module
+    version: str
+    classifier: str = ""
+
+
+@dataclass(frozen=True)
+class _Spark:
+    """A cached Spark distribution. `classes` has the class files of each jar, by the jar's name."""
+
+    version: str
+    scala_version: str
+    hadoop_version: str  # It is empty in a build without Hadoop.
+    classes: Mapping[str, set[str]]
+
+
 def locked(variables: connectors.Variables, previous: connectors.Lock, bundle: str = "") -> connectors.Lock:
     """Return the lock for the Spark versions in the cache. Unchanged connectors keep their jars. Raises ArtifactError, OSError."""
-    lock, offline = {}, artifacts.Bundle(bundle) if bundle else None
-    bundled = (
-        connectors.parse_lock(offline.verified(connectors.LOCK).read_bytes()) if offline and connectors.LOCK in offline.digests else {}
-    )
-    known = {path: sha256 for part in previous.values() for path, sha256 in part["jars"].items()}
+    offline = artifacts.Bundle(bundle) if bundle else None
+    earlier_locks = [previous]
+    if offline and connectors.LOCK in offline.digests:
+        earlier_locks.append(connectors.parse_lock(offline.verified(connectors.LOCK).read_bytes()))
+    lock = {}
     for version in map(str, (variables["spark_version"], *variables["_spark_extra_versions"])):
         wanted = connectors.of_version(variables, version)
-        part = next((each[version] for each in (previous, bundled) if each.get(version, {}).get("connectors") == wanted), None)
-        if wanted and offline and not part:
-            raise offline.lacks(f"the connectors {', '.join(wanted)} for Spark {version}")
-        if wanted:
+        if not wanted:
+            continue
+        part = _find_part(earlier_locks, version, wanted)
+        if part is None:
+            if offline:
+                raise offline.lacks(f"the connectors {', '.join(wanted)} for Spark {version}")
             cache = Path(variables["cluster_cache_dir"]).expanduser().absolute()
-            part = part or resolve(wanted, version, variables["spark_maven_repositories"], cache)
-            # A release never changes, so a jar with another checksum than before must fail its download.
-            lock[version] = part | {"jars": {path: known.get(path, sha256) for path, sha256 in part["jars"].items()}}
+            part = resolve(wanted, version, variables["spark_maven_repositories"], cache)
+        lock[version] = _keep_checksums(part, previous)
     return lock
 
 
@@ -56,53 +92,76 @@ def jars(lock: connectors.Lock, repositories: Sequence[str]) -> Iterator[spark_e
     """Yield the locked jars as entries of spark_extra_jars. Their names include the group, because artifact names are not unique."""
     for version, part in lock.items():
         for path, sha256 in part["jars"].items():
-            *group, _, _, name = path.split("/")
-            first, *others = (f"{url}/{path}" for url in connectors.repository_urls(repositories, part["central"]))
-            yield spark_extras.Jar(f"{'.'.join(group)}@{name}", first, artifacts.Checksum("sha256", sha256), (version,), tuple(others))
+            name = f"{_module_at(path).group}@{artifacts.file_name(path)}"
+            urls = [f"{repository}/{path}" for repository in connectors.repository_urls(repositories, part["central"])]
+            yield spark_extras.Jar(name, urls[0], artifacts.Checksum("sha256", sha256), (version,), tuple(urls[1:]))
 
 
 def resolve(wanted: Sequence[str], version: str, repositories: Sequence[str], cache: Path) -> dict[str, Any]:
     """Download the jars that a cached Spark lacks for the connectors into the cache, and return that version's part of the lock."""
-    with artifacts.cache_lock(cache, "maven"), tempfile.TemporaryDirectory(prefix=".maven.download-", dir=cache) as made:
-        work, own = Path(made), {}
-        with tarfile.open(cache / f"spark-{version}.tar", "r:") as archive:
-            facts = spark_layout.facts_from(archive.getnames())
-            for member in archive:
-                if re.fullmatch(r"jars/[^/]+\.jar", member.name) and (stream := archive.extractfile(member)):
-                    if member.name.startswith("jars/ivy-"):
-                        (work / "ivy.jar").write_bytes(stream.read())
-                    own[member.name.removeprefix("jars/")] = _classes(stream)
-        resolver = zipfile.Path(work / "ivy.jar", "org/apache/ivy/plugins/resolver/IBiblioResolver.class").read_bytes()
-        central = b"".join(re.findall(rb"https://[\w.]+/maven2", resolver)[:1]).decode()  # This is Ivy's default repository.
-        repositories = connectors.repository_urls(repositories, central)
-        downloads = cache / "ivy" / hashlib.sha256(" ".join(map(artifacts.public_url, repositories)).encode()).hexdigest()[:16]
-        downloads.mkdir(parents=True, exist_ok=True)
-        (work / "cache").symlink_to(downloads)
-        if "s3" in wanted and "hadoop_version" not in facts:
-            raise ArtifactError(f"This build of Spark {version} has no Hadoop. Remove s3, and use the S3 jars of your Hadoop.")
-        versions = {"spark": version, "minor": connectors.minor(version), "scala": connectors.minor(facts["scala_version"])}
-        releases = [connectors.release(entry, version) for entry in sorted(wanted, key=lambda entry: ":" in entry)]  # The last one wins.
-        coordinates = " ".join(releases).format(hadoop=facts.get("hadoop_version"), **versions)
-        # Spark's own modules are excluded by name, which saves their download. Other names are ambiguous, so their classes decide.
-        excluded = {("*", spark_extras.artifact(name)) for name in own if name.startswith(("spark-", "scala-", "hadoop-"))}
-        everything = set().union(*own.values())
-        while True:
-            found, duplicates = _ivy(coordinates.split(), excluded, repositories, work), set()
-            for path, file in found.items():
-                (*group, module, _, _), classes = path.split("/"), _classes(file)
-                namesakes = (others for name, others in own.items() if spark_extras.artifact(name) == module)
-                if 10 * len(classes & everything) > 9 * len(classes) or any(classes & others or not classes for others in namesakes):
-                    duplicates.add((".".join(group), module))
-            if duplicates <= excluded:
-                break
-            excluded |= duplicates
-        for entry in wanted:
-            if ":" in entry and entry.split(":")[1] in {module for _, module in excluded}:
-                warn(f"spark_connectors: {entry} is not installed, because Spark {version} already has its classes.")
-        part = {"connectors": wanted, "central": central, "jars": {path: artifacts.digest_of(file) for path, file in found.items()}}
+    with artifacts.cache_lock(cache, "maven"), tempfile.TemporaryDirectory(prefix=".maven.download-", dir=cache) as directory:
+        work = Path(directory)
+        spark = _read_spark(cache, version, work / _IVY_JAR)
+        central = default_repository(work / _IVY_JAR)
+        urls = connectors.repository_urls(repositories, central)
+        _link_ivy_cache(work, cache, urls)
+        files, excluded = _retrieve_missing_jars(_dependencies(wanted, spark), spark, urls, work)
+        _warn_about_excluded(wanted, excluded, version)
+        checksums = {path: artifacts.digest_of(file) for path, file in files.items()}
+        part = {"connectors": wanted, "central": central, "jars": checksums}
         for jar in jars({version: part}, [(work / "jars").as_uri()]):
             spark_extras.download(jar, cache)
         return part
+
+
+def default_repository(ivy_jar: Path) -> str:
+    """Return the URL of Maven Central, which is a constant in the class file of Ivy's default resolver. Raises ArtifactError."""
+    try:
+        with zipfile.ZipFile(ivy_jar) as archive:
+            match = re.search(rb"https://[\w.]+/maven2", archive.read(_IVY_RESOLVER))
+    except (FileNotFoundError, KeyError, zipfile.BadZipFile):
+        match = None
+    if match is None:
+        raise ArtifactError("This build of Spark has no usable jars/ivy-*.jar, which spark_connectors needs. Use spark_extra_jars instead.")
+    return match[0].decode()
+
+
+def _find_part(locks: Sequence[connectors.Lock], version: str, wanted: Sequence[str]) -> dict[str, Any] | None:
+    """Return a Spark version's part of the first lock that has the wanted connectors."""
+    for lock in locks:
+        if version in lock and lock[version]["connectors"] == wanted:
+            return lock[version]
+    return None
+
+
+def _keep_checksums(part: dict[str, Any], previous: connectors.Lock) -> dict[str, Any]:
+    """Return a part with the previous checksums. A release never changes, so a jar with another checksum must fail its download."""
+    known: dict[str, str] = {}
+    for previous_part in previous.values():
+        known |= previous_part["jars"]
+    return part | {"jars": {path: known.get(path, sha256) for path, sha256 in part["jars"].items()}}
+
+
+def _module_at(path: str) -> _Module:
+    """Return the module of a jar's path in a repository."""
+    *group, name, _version, _file = path.split("/")
+    return _Module(".".join(group), name)
+
+
+def _read_spark(cache: Path, version: str, ivy_jar: Path) -> _Spark:
+    """Describe a cached Spark, and extract its Ivy to `ivy_jar`."""
+    classes = {}
+    with tarfile.open(cache / f"spark-{version}.tar", "r:") as archive:
+        facts = spark_layout.facts_from(archive.getnames())
+        for member in archive:
+            stream = archive.extractfile(member) if re.fullmatch(r"jars/[^/]+\.jar", member.name) else None
+            if stream is None:
+                continue
+            name = member.name.removeprefix("jars/")
+            if name.startswith("ivy-"):
+                ivy_jar.write_bytes(stream.read())
+            classes[name] = _classes(stream)
+    return _Spark(version, facts["scala_version"], facts.get("hadoop_version", ""), classes)
 
 
 def _classes(file: Path | IO[bytes]) -> set[str]:
@@ -113,71 +172,119 @@ def _classes(file: Path | IO[bytes]) -> set[str]:
         raise ArtifactError(f"{file.name} is not a jar. Check spark_maven_repositories.") from None
 
 
-def _ivy(coordinates: Sequence[str], excluded: Iterable[tuple[str, str]], repositories: Sequence[str], work: Path) -> dict[str, Path]:
-    """Run Ivy in the directory `work`, and return each jar by its path in the repository."""
-    if not (java := shutil.which(f"{os.environ.get('JAVA_HOME')}/bin/java") or shutil.which("java")):
-        raise ArtifactError("The controller needs Java 8 or later to resolve new connectors. Install it, such as default-jre-headless.")
+def _link_ivy_cache(work: Path, cache: Path, repositories: Sequence[str]) -> None:
+    """Give Ivy a lasting cache. Each list of repositories has its own, because Ivy reaches all repositories under the relay's name."""
+    key = " ".join(map(artifacts.public_url, repositories))
+    downloads = cache / "ivy" / hashlib.sha256(key.encode()).hexdigest()[:16]
+    downloads.mkdir(parents=True, exist_ok=True)
+    (work / "cache").symlink_to(downloads)
+
+
+def _dependencies(wanted: Sequence[str], spark: _Spark) -> list[_Dependency]:
+    """Return the releases for the entries of spark_connectors. A user's coordinates replace a connector's release of the same module."""
+    if "s3" in wanted and not spark.hadoop_version:
+        raise ArtifactError(f"This build of Spark {spark.version} has no Hadoop. Remove s3, and use the S3 jars of your Hadoop.")
+    placeholders = {
+        "spark": spark.version,
+        "minor": connectors.minor(spark.version),
+        "scala": connectors.minor(spark.scala_version),
+        "hadoop": spark.hadoop_version,
+    }
+    names = [entry for entry in wanted if ":" not in entry]
+    coordinates = [entry for entry in wanted if ":" in entry]
+    dependencies = {}
+    for entry in (*names, *coordinates):
+        for text in connectors.release(entry, spark.version).format(**placeholders).split():
+            dependency = _parse_coordinates(text)
+            dependencies[dependency.module, dependency.classifier] = dependency
+    return list(dependencies.values())
+
+
+def _parse_coordinates(text: str) -> _Dependency:
+    group, name, version, *classifier = text.split(":")
+    return _Dependency(_Module(group, name), version, *classifier)
+
+
+def _retrieve_missing_jars(
+    dependencies: Sequence[_Dependency], spark: _Spark, repositories: Sequence[str], work: Path
+) -> tuple[dict[str, Path], set[_Module]]:
+    """Return the jars that Spark lacks by their paths in the repository, and the modules that Spark already has.
+
+    Ivy runs again after each new exclusion, so that the dependencies of the excluded module are omitted too.
+    """
+    excluded = {_Module("*", spark_extras.artifact(name)) for name in spark.classes if name.startswith(_SPARK_MODULES)}
+    while True:
+        files = _run_ivy(_ivy_module(dependencies, excluded), repositories, work)
+        redundant = {_module_at(path) for path, file in files.items() if _spark_provides(spark, _module_at(path), _classes(file))}
+        if redundant <= excluded:
+            return files, excluded
+        excluded |= redundant
+
+
+def _spark_provides(spark: _Spark, module: _Module, classes: set[str]) -> bool:
+    """Return whether Spark has a jar's library, in any release or under another name."""
+    in_spark: set[str] = set()
+    for name, spark_classes in spark.classes.items():
+        common = classes & spark_classes
+        # Unrelated libraries can have the same name. Only a jar without classes is identified by its name alone.
+        if spark_extras.artifact(name) == module.name and (common or not classes):
+            return True
+        in_spark |= common
+    return len(in_spark) > _REDUNDANT_SHARE * len(classes)
+
+
+def _warn_about_excluded(wanted: Sequence[str], excluded: Collection[_Module], version: str) -> None:
+    names = {module.name for module in excluded}
+    for entry in wanted:
+        if ":" in entry and _parse_coordinates(entry).module.name in names:
+            warn(f"spark_connectors: {entry} is not installed, because Spark {version} already has its classes.")
+
+
+def _ivy_module(dependencies: Sequence[_Dependency], excluded: Collection[_Module]) -> str:
+    """Return the content of ivy.xml."""
     rows = []
-    versions = {(*parts[:2], *parts[3:]): parts[2] for parts in (each.split(":") for each in coordinates)}
-    for (group, module, *classifier), version in versions.items():
-        transitive = str(not module.startswith("spark-hadoop-cloud")).lower()  # That module depends on the connectors of all clouds.
-        artifact = "".join(f'<artifact name="{module}" type="jar" m:classifier="{name}"/>' for name in classifier)
-        rows.append(
-            f'<dependency org="{group}" name="{module}" rev="{version}" force="true" transitive="{transitive}">{artifact}</dependency>'
-        )
-    rows += [f'<exclude org="{group}" module="{module}"/>' for group, module in sorted(excluded)]
-    (work / "ivy.xml").write_text(_MODULE.format(dependencies="\n".join(rows)))
-    shutil.rmtree(work / "jars", ignore_errors=True)
-    failures: dict[str, str] = {}
-    with _relay(repositories, failures) as url:
-        (work / "settings.xml").write_text(_SETTINGS.replace("{url}", url))
-        command = [java, "-jar", "ivy.jar", "-settings", "settings.xml", "-warn", "-symlink", "-retrieve", _LAYOUT]
+    for dependency in dependencies:
+        module = dependency.module
+        # spark-hadoop-cloud depends on the connectors of all clouds.
+        transitive = "false" if module.name.startswith("spark-hadoop-cloud") else "true"
+        attributes = f'org="{module.group}" name="{module.name}" rev="{dependency.version}" force="true" transitive="{transitive}"'
+        artifact = f'<artifact name="{module.name}" type="jar" m:classifier="{dependency.classifier}"/>' if dependency.classifier else ""
+        rows.append(f"<dependency {attributes}>{artifact}</dependency>")
+    rows += [f'<exclude org="{module.group}" module="{module.name}"/>' for module in sorted(excluded)]
+    return _MODULE.format(dependencies="\n".join(rows))
+
+
+def _run_ivy(module: str, repositories: Sequence[str], work: Path) -> dict[str, Path]:
+    """Run Ivy in the directory `work`, and return each jar by its path in the repository. `module` is the content of ivy.xml."""
+    command = [_find_java(), "-jar", _IVY_JAR, "-settings", "settings.xml", "-warn", "-symlink", "-retrieve", _LAYOUT]
+    retrieved = work / "jars"
+    shutil.rmtree(retrieved, ignore_errors=True)
+    (work / "ivy.xml").write_text(module)
+    with maven_relay.running(repositories) as relay:
+        (work / "settings.xml").write_text(_SETTINGS.replace("{url}", relay.url))
         try:
             done = subprocess.run(command, cwd=work, capture_output=True, text=True, errors="replace", timeout=TIMEOUT_S, check=False)
         except subprocess.TimeoutExpired:
             raise ArtifactError(f"The downloads did not finish within {TIMEOUT_S} s. Set spark_maven_repositories to a mirror.") from None
-    if done.returncode or failures:
+    if done.returncode or relay.failures:
         for descriptor in work.glob("cache/*/*/ivy*"):  # Ivy records a module whose POM it could not read as having no dependencies.
             descriptor.unlink()
-        causes = dict.fromkeys(re.findall(r":: (\S+#.*)", done.stdout) or [(done.stdout + done.stderr)[-500:].strip()])
-        raise ArtifactError(
-            f"{'; '.join(causes)}. {''.join(f'{url}: {why}. ' for url, why in failures.items())}Check the coordinates and "
-            f"spark_maven_repositories ({', '.join(map(artifacts.public_url, repositories))}). {artifacts.OFFLINE_HINT if failures else ''}"
-        )
-    return {str(file.relative_to(work / "jars")): file for file in sorted((work / "jars").rglob("*.jar"))}
+        raise ArtifactError(_describe_failure(done, relay.failures, repositories))
+    return {str(file.relative_to(retrieved)): file for file in sorted(retrieved.rglob("*.jar"))}
 
 
-@contextlib.contextmanager
-def _relay(repositories: Sequence[str], failures: dict[str, str]) -> Iterator[str]:
-    """Serve the repositories at a secret loopback URL, so that Ivy gets the logins, proxies and CAs of the controller's other downloads."""
-    prefix = f"/{secrets.token_hex()}/"
+def _find_java() -> str:
+    java = shutil.which(f"{os.environ.get('JAVA_HOME')}/bin/java") or shutil.which("java")
+    if not java:
+        raise ArtifactError("The controller needs Java 8 or later to resolve new connectors. Install it, such as default-jre-headless.")
+    return java
 
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self) -> None:
-            is_wanted = self.path.startswith(prefix) and not self.path.endswith(("-sources.jar", "-src.jar", "-javadoc.jar"))
-            for url in repositories if is_wanted and not failures else ():
-                try:
-                    with artifacts.open_url(f"{url}/{self.path.removeprefix(prefix)}", 60) as response:
-                        self.send_response(200)
-                        if length := response.headers.get("Content-Length"):
-                            self.send_header("Content-Length", length)
-                        self.end_headers()
-                        return shutil.copyfileobj(response, self.wfile, artifacts.CHUNK) if self.command == "GET" else None
-                except (OSError, http.client.HTTPException, ArtifactError) as error:
-                    # Only a missing file may come from the next repository. Another repository could have a forged private library.
-                    if getattr(error, "code", 0) != 404 and not isinstance(getattr(error, "reason", None), FileNotFoundError):
-                        failures[artifacts.public_url(url)] = artifacts.reason_of(error)
-                        break
-            return self.send_error(404)
 
-        do_HEAD = do_GET  # noqa: N815 - The base class requires this name.
-
-        def log_message(self, *_: object) -> None:
-            """Log nothing."""
-
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        try:
-            yield f"http://127.0.0.1:{server.server_port}{prefix}"
-        finally:
-            server.shutdown()
+def _describe_failure(done: subprocess.CompletedProcess[str], failures: Mapping[str, str], repositories: Sequence[str]) -> str:
+    """Return the error message for a run of Ivy. `failures` has the error of each repository that failed."""
+    unresolved = dict.fromkeys(re.findall(r":: (\S+#.*)", done.stdout))
+    sentences = ["; ".join(unresolved) or (done.stdout + done.stderr)[-500:].strip()]
+    sentences += [f"{url}: {reason}" for url, reason in failures.items()]
+    sentences.append(f"Check the coordinates and spark_maven_repositories ({', '.join(map(artifacts.public_url, repositories))})")
+    message = ". ".join(sentences) + "."
+    return f"{message} {artifacts.OFFLINE_HINT}" if failures else message
