@@ -13,7 +13,7 @@ import pytest
 from data_servers import spark_home
 
 from ansible_collections.spark_ha.standalone.plugins.action.bundle_write import Contents
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import maven, spark_extras
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts, maven, spark_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.bundle_writer import BundleWriter
 
@@ -36,7 +36,12 @@ def write_jar(path, name):
 
 
 class Repository(http.server.SimpleHTTPRequestHandler):
+    #: The statuses with which the server rejects the next requests for a jar.
+    refusals = ()
+
     def do_GET(self):
+        if self.path.endswith(".jar") and Repository.refusals:
+            return self.send_error(Repository.refusals.pop())
         return super().do_GET() if self.headers["Authorization"] == "Basic YWRhOmhpZGRlbg==" else self.send_error(401)
 
 
@@ -97,6 +102,19 @@ def test_errors_name_the_module_or_the_rejected_login(variables, tmp_path):
     with pytest.raises(ArtifactError, match="HTTP 401") as rejected:
         maven.locked(variables | {"spark_maven_repositories": urls}, {})
     assert "hidden" not in f"{missing.value} {rejected.value}"
+
+
+def test_a_busy_repository_is_retried_three_times(variables, tmp_path, monkeypatch):
+    monkeypatch.setattr(artifacts, "RETRY_DELAYS_S", [0] * len(artifacts.RETRY_DELAYS_S))
+    variables["spark_connectors"] = ["com.shop:lib:1"]
+    monkeypatch.setattr(Repository, "refusals", [429] * 4)
+    with pytest.raises(ArtifactError, match="HTTP 429"):
+        maven.locked(variables, {})
+    Repository.refusals = [429, 503, 429]
+    lock = maven.locked(variables, {})
+    Repository.refusals = [503]
+    assert installed(variables, lock, tmp_path / "second") == ["com.shop@lib-1.jar"]
+    assert Repository.refusals == []
 
 
 @pytest.mark.parametrize("version", ["4.3.0", "3.5.9"])

@@ -32,6 +32,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.secret_
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.secret_keys import redact_urls, url_parts
 
 CHUNK = 1 << 20
+#: The seconds to wait before each retry of a request that a busy server has rejected. Maven Central limits the rate of requests.
+RETRY_DELAYS_S = (1, 3, 9)
+_BUSY = (http.HTTPStatus.TOO_MANY_REQUESTS, http.HTTPStatus.SERVICE_UNAVAILABLE)
 _DIGEST_LENGTHS = {64: "sha256", 128: "sha512"}
 _HEX = re.compile(r"[0-9a-fA-F]+")
 #: The file in a bundle that lists all other files, in the format of sha256sum.
@@ -173,8 +176,20 @@ class _Redirect(urllib.request.HTTPRedirectHandler):
 def open_url(url: str, timeout: float) -> http.client.HTTPResponse:
     """Open an http, https or file URL, with basic authentication if it has a login. The timeout in seconds applies to each read.
 
-    Raises ArtifactError for an invalid URL, and OSError (including urllib's errors) if the request fails.
+    A request to a busy server is retried. Raises ArtifactError for an invalid URL, and OSError (including urllib's errors) otherwise.
     """
+    for delay_s in RETRY_DELAYS_S:
+        try:
+            return _open_once(url, timeout)
+        except urllib.error.HTTPError as error:
+            if error.code not in _BUSY:
+                raise
+            error.close()
+        time.sleep(delay_s)
+    return _open_once(url, timeout)
+
+
+def _open_once(url: str, timeout: float) -> http.client.HTTPResponse:
     address, login = split_login(url)
     if not address.lower().startswith(("http://", "https://", "file:")):
         raise ArtifactError(f"'{public_url(url)}' is not an http, https or file URL.")
