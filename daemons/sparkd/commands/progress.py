@@ -35,7 +35,7 @@ class Progress:
         self._client, self._id, self._report, self._clock = client, driver_id, report, clock
         self._reason = ""  # The last reported reason, without its details.
         self._warning = ""
-        self._diagnosed: set[str] = set()  # The reported warnings about memory and disk space.
+        self._diagnosed: set[str] = set()  # The reported warnings about memory, disk space and checkpoints.
         self._stderr = diagnosis.StderrScanner()
         self._stderr_attempt: int | None = None
         self._interval_s = FIRST_EXPLAIN_S
@@ -68,8 +68,9 @@ class Progress:
         self._warning = warning
 
     def show_diagnosis(self, row: Mapping[str, Any]) -> None:
-        """Report a new warning about the driver's heap or a failed executor."""
+        """Report a new warning about the driver's heap, a stream's checkpoint or a failed executor."""
         self._warn_once(row.get("heap_warning", ""))
+        self._warn_once(row.get("checkpoint_warning", ""))
         if row.get("state") != "FAILED":  # The closing lines of a failed driver have this message.
             self._warn_once(row.get("executor_failure", ""))
 

@@ -22,6 +22,7 @@ def total(usages: Iterable[Usage | None]) -> Usage | None:
         round(sum(usage.cores for usage in known), 2),
         max(usage.peak_cores for usage in known),
         round(sum(usage.cpu_s for usage in known), 2),
+        unshared_state=any(usage.unshared_state for usage in known) or None,
     )
 
 
@@ -57,6 +58,18 @@ def of_executor(workers: Mapping[str, Worker], app_id: str, executor: Executor |
 def of_application(workers: Mapping[str, Worker], application: Application) -> Usage | None:
     """Return the `total` of an application's running and terminated executors."""
     return total((application.usage, *(of_executor(workers, application.id, one) for one in application.executors.values())))
+
+
+def checkpoint_warning(workers: Mapping[str, Worker], application: Application) -> str:
+    """Return a warning if an application's stream keeps state in a checkpoint that is not shared, or ""."""
+    usage = of_application(workers, application)
+    if usage is None or not usage.unshared_state:
+        return ""
+    return (
+        "A stream's checkpoint is not shared between the driver's host and an executor's host, so the stream can fail or lose its state "
+        "after a restart. Set checkpointLocation to a directory that all hosts mount, or to a URL such as s3a: or hdfs:. "
+        "To turn off this check, set spark.sparkd.checkLocalWrites=false."
+    )
 
 
 def _sample(workers: Mapping[str, Worker], worker_id: str, ref: ProcessRef) -> Usage | None:

@@ -55,6 +55,7 @@ class Usage:
     """The measured usage of a process and its descendants. `cores` is the CPU time per second since the previous sample.
 
     oversized_heap_mb: the heap size of a JVM that a driver's program started, if that size exceeds the driver's reservation.
+    unshared_state: true if an executor has written a stream's state to a checkpoint that its driver does not share.
     """
 
     memory_mb: int = 0
@@ -63,10 +64,11 @@ class Usage:
     peak_cores: float = 0.0
     cpu_s: float = 0.0
     oversized_heap_mb: int | None = None
+    unshared_state: bool | None = None
 
     def ended(self) -> Usage:
         """Return the usage without its current values."""
-        return Usage(0, self.peak_memory_mb, 0.0, self.peak_cores, self.cpu_s, self.oversized_heap_mb)
+        return Usage(0, self.peak_memory_mb, 0.0, self.peak_cores, self.cpu_s, self.oversized_heap_mb, self.unshared_state)
 
 
 @dataclass(frozen=True, slots=True)

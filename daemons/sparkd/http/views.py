@@ -135,6 +135,7 @@ def driver(cluster: Cluster, driver_id: str) -> dict[str, Json] | None:
     messages = {
         "warning": f"{attempts.warning(found)} {cluster.executor_warning(driver_id, started)}".strip(),
         "heap_warning": measurements.heap_warning(cluster.workers, found),
+        "checkpoint_warning": measurements.checkpoint_warning(cluster.workers, started[-1]) if started else "",
         "executor_failure": executor_failures.of_driver(found, started),
     }
     return row | {name: text for name, text in messages.items() if text}

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import dataclasses
 import json
+import os
 import time
 from collections.abc import Mapping
 from pathlib import Path
@@ -19,6 +20,14 @@ from .process_trees import ProcessTrees, Reading
 from .runs import Run
 
 SAMPLE_S = 3.0
+#: CheckpointCheck.java creates this file in an executor's working directory.
+UNSHARED_STATE = ".unshared-state"
+
+
+def _has_unshared_state(process: ActiveProcess) -> bool:
+    """Return whether a process is an executor that has found a checkpoint that its driver does not share."""
+    spec = process.run.order() if process.run and process.ref.kind == "executor" else None
+    return spec is not None and os.path.lexists((spec.working_directory or spec.directory) / UNSHARED_STATE)
 
 
 class Sampler:
@@ -48,6 +57,9 @@ class Sampler:
             process, run = shims[pid]
             if run.shim_pid:  # The run may have ended during the measurement.
                 self._add(process, reading)
+        measured = [process for process, _ in shims.values() if process.ref in self.usage]
+        for process in await asyncio.to_thread(lambda: list(filter(_has_unshared_state, measured))):
+            self._note_unshared_state(process.ref)
         self.usage = {ref: usage for ref, usage in self.usage.items() if ref in self._active}
         self._runs = {ref: run for ref, run in self._runs.items() if ref in self._active}
         await asyncio.to_thread(self._save, list(self.usage.items()))
@@ -73,6 +85,11 @@ class Sampler:
             self._add(process, Reading(0, cpu_s or 0.0), running=False)
             usage = self.usage[process.ref]
             self.usage[process.ref] = dataclasses.replace(usage, peak_memory_mb=max(usage.peak_memory_mb, peak_mb))
+            if _has_unshared_state(process):  # A short stream can end between two samples.
+                self._note_unshared_state(process.ref)
+
+    def _note_unshared_state(self, ref: ProcessRef) -> None:
+        self.usage[ref] = dataclasses.replace(self.usage[ref], unshared_state=True)
 
     def _add(self, process: ActiveProcess, reading: Reading, running: bool = True) -> None:
         old, now_s = self.usage.get(process.ref, Usage()), time.monotonic()
@@ -93,6 +110,7 @@ class Sampler:
             peak_cores=max(old.peak_cores, cores),
             cpu_s=cpu_s,
             oversized_heap_mb=reading.heap_mb if is_oversized else old.oversized_heap_mb,
+            unshared_state=old.unshared_state,
         )
 
     def _save(self, usage: list[tuple[ProcessRef, Usage]]) -> None:

@@ -33,6 +33,13 @@ def stream(path):
     writer.start(path, "csv", partitionBy="part", checkpointLocation=f"{path}-checkpoint").awaitTermination()
 
 
+def count_in_stream(checkpoint):
+    counts = spark.readStream.schema(rows.schema).csv(f"{shared}/append").groupBy().count()
+    writer = counts.writeStream.trigger(availableNow=True).outputMode("complete").queryName("counts")
+    writer.start(format="memory", checkpointLocation=checkpoint).awaitTermination()
+    return spark.table("counts").first()[0]
+
+
 def in_task(name):
     return one_task.map(lambda _: Path(name).read_text()).first()
 
@@ -70,7 +77,13 @@ attempt("added file", in_task, "late.txt")
 Path("generated").write_text("row")
 attempt("not uploaded", lambda: spark.read.text("generated").collect())
 
+spark.conf.set("spark.sql.shuffle.partitions", 1)
+attempt("shared state", count_in_stream, f"{shared}/state")
+attempt("temporary state", count_in_stream, None)
+attempt("private state", count_in_stream, f"{private}/state")
+
 spark.conf.set("spark.sparkd.checkLocalWrites", "false")
+attempt("unchecked state", count_in_stream, f"{private}/unchecked-state")
 attempt("unchecked", written, WRITES["append"], f"{private}/unchecked")
 Path("early.txt").write_text("changed")
 print(json.dumps(results))

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -47,7 +48,14 @@ def test_reads_work_and_writes_deliver_all_rows_or_fail(tmp_path, line):
             (disk / "leftover/_temporary/0").mkdir(parents=True)
             os.utime(disk / "leftover/_temporary/0", (1e9, 1e9))
         done = submit(cluster, files, "--", cluster.shared, cluster.private)
+        (driver,) = cluster.client().drivers()
+        command = [sys.executable, "-m", "sparkd.cli", "status", "--masters", "{}:{}".format(*cluster.rest[0]), driver["id"]]
+        status = subprocess.run(command, capture_output=True, text=True, check=True).stdout
+    assert done.stderr.count("warning: A stream's checkpoint is not shared") == status.count("checkpoint is not shared") == 1
+    executor_logs = "".join(path.read_text() for path in cluster.directory.glob("**/app-*/*/stderr"))
+    assert re.findall("The checkpoint (.*) is not shared", executor_logs) == [f"file:{cluster.private}/state"]
     found = json.loads(done.stdout)
+    assert [found.pop(f"{name} state") for name in ("shared", "temporary", "private", "unchecked")] == [100] * 4
     for name in WRITES:
         assert found.pop(f"shared {name}") == 100, name
         error = str(found.pop(f"private {name}"))

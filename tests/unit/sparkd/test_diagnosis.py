@@ -162,3 +162,16 @@ async def test_the_web_ui_shows_the_causes_before_the_exception(monkeypatch: pyt
 def test_the_heap_warning_suggests_a_size_that_holds_the_jvm(kind, advice):
     driver = Driver("driver-1", 1, DriverDescription(kind), 0, usage=Usage(oversized_heap_mb=4096))
     assert advice in heap_warning({}, driver)
+
+
+@pytest.mark.parametrize("unshared_state", [True, None])
+def test_the_checkpoint_warning_outlasts_the_executor_that_caused_it(unshared_state: bool | None) -> None:
+    job = Job()
+    job.exit_executor(0, 0, usage=Usage(cpu_s=1.0, unshared_state=unshared_state).ended())
+    row = views.driver(job.cluster, job.driver_id)
+    assert row is not None
+    lines: list[str] = []
+    progress = Progress(Mock(), job.driver_id, lines.append)
+    progress.show_diagnosis(row)
+    progress.show_diagnosis(row)
+    assert ["checkpointLocation" in line for line in lines] == ([True] if unshared_state else [])

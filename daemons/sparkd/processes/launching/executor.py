@@ -68,8 +68,11 @@ def executor(
     placeholders = {f"{{{{{name}}}}}": str(value) for name, value in values.items()}
     options = (text.replace("{{APP_ID}}", ref.owner).replace("{{EXECUTOR_ID}}", str(ref.number)) for text in command.java_opts)
     more = ("--resourcesFile", f"{place.private}/{RESOURCES_FILE}") if resources else ()
+    plugins = ["sparkd.CheckpointCheck"]
+    if JOB_VARIABLE in command.environment:
+        plugins.append("sparkd.ProjectFiles")
     # An executor starts with its system properties, and the driver's properties override them.
-    defaults = ["-Dspark.plugins.defaultList=sparkd.ProjectFiles"] if JOB_VARIABLE in command.environment else []
+    defaults = [f"-Dspark.plugins.defaultList={','.join(plugins)}"]
     defaults += [] if place.check_local_writes else ["-Dspark.sparkd.checkLocalWrites=false"]
     filled = Command(
         command.main_class,

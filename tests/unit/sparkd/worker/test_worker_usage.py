@@ -9,12 +9,14 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from worker_harness import Master, command, ref, settings, until, working
 
-from sparkd.core.values import Usage
+from sparkd.core.values import ProcessRef, ProcessReport, Usage
 from sparkd.processes import process_trees, sampling
+from sparkd.processes.active_process import ActiveProcess
 from sparkd.processes.process_trees import ProcessTrees, Reading
 from sparkd.rpc import messages as wire
 from sparkd.worker.daemon import Worker
@@ -143,3 +145,13 @@ async def test_cpu_time_adds_up_over_runs_that_were_never_sampled(tmp_path: Path
         report = await master.report("FINISHED", ref())
     await master.stop()
     assert report.runs == 2 and report.usage is not None and report.usage.cpu_s > 0.55
+
+
+@pytest.mark.parametrize(("kind", "expected"), [("executor", True), ("driver", None)])
+def test_an_executor_that_exits_before_a_sample_reports_its_unshared_state(tmp_path: Path, kind: str, expected: bool | None) -> None:
+    (tmp_path / sampling.UNSHARED_STATE).touch()
+    run = Mock(order=lambda: Mock(working_directory=None, directory=tmp_path))
+    process = ActiveProcess(ProcessReport(ProcessRef(kind, "owner", 0), "RUNNING", 1, 1024), run=run)
+    sampler = sampling.Sampler({}, tmp_path / "usage.json")
+    sampler.exited(process, cpu_s=1.0)
+    assert sampler.usage[process.ref].ended().unshared_state is expected

@@ -19,7 +19,7 @@ public class ProjectFiles implements SparkPlugin, ExecutorPlugin {
     private static final String COPY = "__project__";
     private static final String ON_DRIVER = System.getenv("SPARKD_JOB_DIR");
     /** A task may have created the directory itself on this host, so the test uses the record that job_files.py writes next to it. */
-    private static final boolean ELSEWHERE = ON_DRIVER != null && !new File(ON_DRIVER, "../.staged.json").exists();
+    static final boolean ELSEWHERE = ON_DRIVER != null && !new File(ON_DRIVER, "../.staged.json").exists();
 
     /** Returns whether an absolute path is in the driver's working directory, and this host does not have that directory. */
     static boolean onlyOnDriver(String path) {

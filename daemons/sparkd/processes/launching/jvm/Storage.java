@@ -8,11 +8,14 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Paths;
 import java.util.Arrays;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** Describes the storage below a path, from the mount table. Source of the format: proc_pid_mountinfo(5). */
 final class Storage {
     private static final int DEVICE = 2, ROOT = 3, MOUNT_POINT = 4;
+    private static final Pattern SHARE = Pattern.compile("(?im)^\\s*path\\s*=\\s*\"?(?<path>/[^\";\\n]*)");
     private static volatile Storage last;
 
     /** Whether the storage is a disk or memory of this machine, which has no outdated cache. */
@@ -39,12 +42,22 @@ final class Storage {
         } else {
             boolean whole = mount[ROOT].equals("/") || mount[mount.length - 1].endsWith(",subvol=" + mount[ROOT]);
             boolean containerVolume = !whole && !mount[MOUNT_POINT].equals("/");
-            boolean exported = table("/var/lib/nfs/etab").anyMatch(export -> contains(export[0], path));
-            isPrivate = !containerVolume && !exported && !isThisHost(driverHost);
+            isPrivate = !containerVolume && !isExported(path) && !isThisHost(driverHost);
         }
     }
 
-    private static boolean isThisHost(String host) throws IOException {
+    /** Returns whether the kernel's NFS server, Samba or NFS-Ganesha exports a path. */
+    private static boolean isExported(String path) {
+        Matcher share = SHARE.matcher(read("/etc/samba/smb.conf") + "\n" + read("/etc/ganesha/ganesha.conf"));
+        while (share.find()) {
+            if (contains(new File(share.group("path").trim()).getPath(), path)) {
+                return true;
+            }
+        }
+        return table("/var/lib/nfs/etab").anyMatch(export -> contains(export[0], path));
+    }
+
+    static boolean isThisHost(String host) throws IOException {
         InetAddress address = InetAddress.getByName(host);
         return address.isLoopbackAddress() || NetworkInterface.getByInetAddress(address) != null;
     }
@@ -66,11 +79,16 @@ final class Storage {
     }
 
     private static Stream<String[]> table(String name) {
+        return Stream.of(read(name).split("\n"))
+                .map(line -> Stream.of(line.split("\\s")).map(field -> field.replace("\\040", " ")).toArray(String[]::new));
+    }
+
+    /** Returns a file's text, or an empty string if the file cannot be read. */
+    static String read(String name) {
         try {
-            return Stream.of(new String(Files.readAllBytes(Paths.get(name)), StandardCharsets.UTF_8).split("\n"))
-                    .map(line -> Stream.of(line.split("\\s")).map(field -> field.replace("\\040", " ")).toArray(String[]::new));
+            return new String(Files.readAllBytes(Paths.get(name)), StandardCharsets.UTF_8);
         } catch (IOException error) {
-            return Stream.empty();
+            return "";
         }
     }
 }

@@ -17,6 +17,7 @@ import org.apache.spark.TaskContext;
  *
  * Before the tasks start, the driver creates a marker directory in the output: _temporary/0 for a batch, and _spark_metadata for a stream.
  * A recent marker shows that the path is shared, and costs one stat call. Only the other cases need the mount table.
+ * Delta Lake and Iceberg create no marker for a write.
  */
 final class WriteCheck {
     static final String REMEDIES = "Use a directory that all hosts mount, or a URL such as s3a: or hdfs:. "
@@ -25,6 +26,12 @@ final class WriteCheck {
     private static final Pattern BATCH = Pattern.compile(
             "(?s)(?<attempt>(?<marker>(?<output>.*?)(/\\.spark-staging-[^/]+)?/_temporary/\\d+)/_temporary/attempt_[^/]+)/.*");
     private static final Pattern STREAM = Pattern.compile("(?s)(?<output>.*?)(/[^/=]+=[^/]*)*/part-[^/]*");
+    private static final Pattern PARTITION_AND_FILE = Pattern.compile("(/[^/=]+=[^/]*)*/[^/]*$");
+    private static final Pattern SPARK_WRITER = Pattern.compile("org\\.apache\\.spark\\..*(DataWriter|WriteConfigUtil|SparkHadoopWriter.)");
+    private static final Pattern DELTA = Pattern.compile("org\\.apache\\.spark\\.sql\\.delta\\..*");
+    /** These writers never call the code that computes their rows, which may create local files of its own. */
+    private static final Pattern PARQUET_WRITER = Pattern.compile("org\\.apache\\.spark\\..*\\.ParquetOutputWriter");
+    private static final Pattern ICEBERG_WRITER = Pattern.compile("org\\.apache\\.iceberg\\.spark\\.source\\.Spark\\w*Write\\$.*");
     /** The tolerated difference between the clocks, and a little more than the time for which NFS caches a directory (acdirmax). */
     private static final long SKEW_MS = 2_000, CACHE_MS = 70_000;
     /** The time from which each marker has been missing, so that the retries of a task do not wait again. */
@@ -34,7 +41,7 @@ final class WriteCheck {
 
     /** Throws an exception if a file with this absolute path would be lost. */
     static void check(String path) throws IOException {
-        if (TaskContext.get() == null || property(KEY, "true").trim().equalsIgnoreCase("false")) {
+        if (TaskContext.get() == null || !isEnabled()) {
             return;
         }
         Matcher batch = BATCH.matcher(path), stream = STREAM.matcher(path);
@@ -44,7 +51,14 @@ final class WriteCheck {
             checkBatch(new File(batch.group("output")), new File(batch.group("marker")), new File(batch.group("attempt")));
         } else if (!property("sql.streaming.queryId", "").isEmpty() && stream.matches()) {
             checkStream(new File(stream.group("output")), new File(path).getParentFile());
+        } else if (isCalledBy(ICEBERG_WRITER) || isCalledBy(PARQUET_WRITER) && isCalledBy(DELTA)) {
+            checkTable(new File(PARTITION_AND_FILE.matcher(path).replaceFirst("")));
         }
+    }
+
+    /** Returns whether the current task's job has the check turned on. */
+    static boolean isEnabled() {
+        return !property(KEY, "true").trim().equalsIgnoreCase("false");
     }
 
     private static void checkBatch(File output, File marker, File attempt) throws IOException {
@@ -58,7 +72,7 @@ final class WriteCheck {
             return; // An append reuses the marker of a job that has crashed.
         }
         // S3A's staging committers and users' own writers use the same names for local files, and need no directory from the driver.
-        if (attempt.exists() || !isSparksWriter()) {
+        if (attempt.exists() || !isCalledBy(SPARK_WRITER)) {
             return;
         }
         if (modified > 0) {
@@ -73,7 +87,7 @@ final class WriteCheck {
 
     /** Checks a stream's file. A restarted stream has an old marker, and a table format has none, so only private storage can fail. */
     private static void checkStream(File output, File directory) throws IOException {
-        if (!Storage.of(output, driverHost()).isPrivate || !isSparksWriter()) {
+        if (!Storage.of(output, driverHost()).isPrivate || !isCalledBy(SPARK_WRITER)) {
             return;
         }
         for (; directory != null; directory = directory.getParentFile()) {
@@ -82,6 +96,18 @@ final class WriteCheck {
             }
         }
         throw notShared(output.getPath(), "");
+    }
+
+    /** Checks a table's file. A log on this host proves nothing, because the driver of an earlier job may have run here. */
+    private static void checkTable(File output) throws IOException {
+        if (Storage.of(output, driverHost()).isPrivate && isDriverOnAnotherHost()) {
+            throw notShared(output.getPath(), "");
+        }
+    }
+
+    /** A driver on this host may share the worker's private mounts. Behind NAT, the host's address is on none of its interfaces. */
+    private static boolean isDriverOnAnotherHost() throws IOException {
+        return ProjectFiles.ELSEWHERE || !driverHost().equals(executorHost()) && !Storage.isThisHost(driverHost());
     }
 
     /** Returns a time before the driver created the marker: the query's start if its id contains that, or else the application's. */
@@ -114,23 +140,26 @@ final class WriteCheck {
         return directory == null || existsAfterRefresh(directory.getParentFile()) && (directory.list() != null || directory.exists());
     }
 
-    private static boolean isSparksWriter() {
-        return Arrays.stream(new Throwable().getStackTrace())
-                .anyMatch(frame -> frame.getClassName().matches("org\\.apache\\.spark\\..*(DataWriter|WriteConfigUtil|SparkHadoopWriter.)"));
+    private static boolean isCalledBy(Pattern className) {
+        return Arrays.stream(new Throwable().getStackTrace()).anyMatch(frame -> className.matcher(frame.getClassName()).matches());
     }
 
     /** Returns a property. A task also has the properties of its SQL session, which a Spark Connect client can set. */
-    private static String property(String key, String fallback) {
+    static String property(String key, String fallback) {
         String value = TaskContext.get().getLocalProperty(key);
         return value != null ? value : SparkEnv.get().conf().get(key, fallback);
     }
 
-    private static String driverHost() {
+    static String driverHost() {
         return property("spark.driver.host", "");
     }
 
+    private static String executorHost() {
+        return SparkEnv.get().blockManager().blockManagerId().host();
+    }
+
     private static IOException notShared(String output, String advice) {
-        return new IOException(output + " is not shared between this executor's host, " + SparkEnv.get().blockManager().blockManagerId().host()
+        return new IOException(output + " is not shared between this executor's host, " + executorHost()
                 + ", and the driver's host, " + driverHost() + ", so rows would be lost. " + REMEDIES + advice
                 + " To turn off this check, set " + KEY + "=false.");
     }
