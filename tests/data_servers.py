@@ -1,6 +1,8 @@
 """Real S3, PostgreSQL and Kafka servers, and the recipes of docs/data.md with their addresses. Each server listens on one local address."""
 
 import contextlib
+import http.client
+import http.server
 import json
 import os
 import re
@@ -11,6 +13,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from pathlib import Path
 
@@ -40,6 +43,7 @@ def recipes(headings, s3, addresses=()):
     found = [yaml.safe_load(block(heading, "yaml", {"https://s3.example.com": s3.url, **dict(addresses)})) for heading in headings]
     return {name: value for recipe in found for name, value in recipe.items()} | {
         "spark_connectors": [name for recipe in found for name in recipe["spark_connectors"]],
+        "spark_defaults": {key: value for recipe in found for key, value in recipe.get("spark_defaults", {}).items()},
         "vault_s3_access_key": s3.keys["cluster"][0],
         "vault_s3_secret_key": s3.keys["cluster"][1],
         "spark_environment": NO_METADATA,
@@ -123,7 +127,7 @@ def seaweedfs(directory, host="127.0.0.1"):
     ]
     command += [
         "-volume.max=60",
-        "-master.volumeSizeLimitMB=64",
+        "-master.volumeSizeLimitMB=512",
         "-s3",
         f"-s3.config={directory}/s3.json",
         f"-s3.ip.bind={host}",
@@ -134,6 +138,42 @@ def seaweedfs(directory, host="127.0.0.1"):
         for bucket in (bucket for buckets in BUCKETS.values() for bucket in buckets):
             s3.files.create_dir(bucket)
         yield s3
+
+
+@contextlib.contextmanager
+def with_upload_dates(s3):
+    """Yield the URL of a relay that adds the field Initiated to lists of multipart uploads.
+
+    Amazon S3 sends that field, and SeaweedFS omits it. Without the field, Hadoop fails before it can abort another job's uploads.
+    """
+
+    class Relay(http.server.BaseHTTPRequestHandler):
+        protocol_version = "HTTP/1.1"
+
+        def do_GET(self):
+            request = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            with contextlib.closing(http.client.HTTPConnection(s3.url.removeprefix("http://"))) as server:
+                server.request(self.command, self.path, request, dict(self.headers))
+                response = server.getresponse()
+                body = response.read()
+            if b"<ListMultipartUploadsResult" in body[:200] and b"<Initiated>" not in body:
+                body = body.replace(b"<Upload>", b"<Upload><Initiated>2026-01-01T00:00:00.000Z</Initiated>")
+            self.send_response_only(response.status)
+            for name, value in response.getheaders():
+                if name.lower() not in ("content-length", "transfer-encoding"):
+                    self.send_header(name, value)
+            self.send_header("Content-Length", response.getheader("Content-Length", "0") if self.command == "HEAD" else len(body))
+            self.end_headers()
+            self.wfile.write(body)
+
+        do_HEAD = do_PUT = do_POST = do_DELETE = do_GET  # noqa: N815 - The base class requires these names.
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Relay) as relay:
+        threading.Thread(target=relay.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{relay.server_port}"
+        finally:
+            relay.shutdown()
 
 
 @contextlib.contextmanager

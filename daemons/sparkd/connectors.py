@@ -11,6 +11,8 @@ INSTALLED = "extra-jars/connectors"
 MARKER = "spark.ha.connectors"
 #: The only property of the table whose value is a list.
 EXTENSIONS = "spark.sql.extensions"
+#: The property that lists the modules which Spark omits when it resolves spark.jars.packages.
+EXCLUDES = "spark.jars.excludes"
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +39,9 @@ CONNECTORS = {
         {
             "spark.sql.sources.commitProtocolClass": "org.apache.spark.internal.io.cloud.PathOutputCommitProtocol",
             "spark.sql.parquet.output.committer.class": "org.apache.spark.internal.io.cloud.BindingParquetOutputCommitter",
+            # Hadoop defines these two properties only for s3a: URLs.
+            "spark.hadoop.fs.s3.impl": "org.apache.hadoop.fs.s3a.S3AFileSystem",
+            "spark.hadoop.mapreduce.outputcommitter.factory.scheme.s3": "org.apache.hadoop.fs.s3a.commit.S3ACommitterFactory",
         },
         ("spark.hadoop.fs.s3a.", "spark.sql.warehouse.dir"),
     ),
@@ -76,6 +81,17 @@ def configured(given: Mapping[str, str], installed: Collection[str], defaults: M
             if key == EXTENSIONS and name not in _items(found[key]):
                 found[key] = ",".join([*_items(found[key]), name])
     return found | ({MARKER: ",".join(installed)} if installed else {})
+
+
+def exclude_installed_delta(properties: Mapping[str, str], installed: Collection[str]) -> dict[str, str]:
+    """Return properties with which Spark does not download Delta Lake if that connector is installed.
+
+    configure_spark_with_delta_pip always requests the download, although the installed jar comes first on the class path.
+    """
+    if "delta" not in installed:
+        return dict(properties)
+    excluded = dict.fromkeys([*_items(properties.get(EXCLUDES, "")), "io.delta:delta-spark_*"])
+    return {**properties, EXCLUDES: ",".join(excluded)}
 
 
 def _without_missing(properties: Mapping[str, str], installed: Collection[str]) -> dict[str, str]:

@@ -1,13 +1,16 @@
 """The selection of connectors, their properties, and the preflight rules for jars and S3."""
 
 import pytest
-from test_preflight_rules import LINES, inventory, one
+import yaml
+from data_servers import block
+from test_preflight_rules import LINES, ROOT, inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client.settings import with_connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connectors as preflight
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
-from sparkd.connectors import EXTENSIONS, INSTALLED, configured
+from sparkd.config.portability import portable
+from sparkd.connectors import EXCLUDES, EXTENSIONS, INSTALLED, configured
 from sparkd.core.values import DriverDescription
 from sparkd.processes.launching import driver
 from sparkd.rpc.spark.messages import Command
@@ -61,6 +64,28 @@ def test_a_worker_removes_the_classes_that_the_drivers_spark_lacks(tmp_path):
     assert description.properties == dict(option[2:].split("=") for option in command.java_opts[1:]) == expected
 
 
+@pytest.mark.parametrize(("installed", "excluded"), [("delta", "a:b,io.delta:delta-spark_*"), ("iceberg", "a:b")])
+def test_a_worker_excludes_delta_lake_from_downloads_only_if_it_is_installed(tmp_path, installed, excluded):
+    (tmp_path / INSTALLED).parent.mkdir()
+    (tmp_path / INSTALLED).write_text(installed)
+    description, _ = driver._with_connectors(str(tmp_path), DriverDescription(kind="python", properties={EXCLUDES: "a:b"}), None, {})
+    assert description.properties[EXCLUDES] == excluded
+
+
+@pytest.mark.parametrize("path", ["README.md", "docs/installation.md", "inventory/example/group_vars/all/main.yml"])
+def test_the_first_pages_say_that_the_default_spark_has_no_table_format(path):
+    default = inventory().get("spark82", "spark_version")
+    assert not connectors.release("iceberg", default) and not connectors.release("delta", default), f"update {path}"
+    words = ("Iceberg", "Delta Lake", f"Spark {connectors.minor(default)}")
+    assert any(all(word in line for word in words) for line in (ROOT / path).read_text().splitlines())
+
+
+def test_a_bundle_gets_no_part_of_the_catalogs_recipe():
+    recipe = yaml.safe_load(block("One catalog", "yaml", {"db.example.com": "db"}))
+    assert portable({key: str(value) for key, value in recipe["spark_defaults"].items()}) == {}
+    assert with_connectors(recipe, {}, ["postgresql"]) == {"spark.ha.connectors": "postgresql"}
+
+
 def test_the_clusters_keys_apply_only_to_its_buckets_and_stay_out_of_bundles():
     found = {key.removeprefix("spark.hadoop.fs.s3a."): value for key, value in connectors.s3_properties(S3).items()}
     assert {key for key, value in found.items() if value == "hidden-2"} == {
@@ -90,6 +115,11 @@ def test_the_clusters_keys_apply_only_to_its_buckets_and_stay_out_of_bundles():
         (S3 | {"spark_s3_locations": [], "spark_warehouse_dir": ""}, "spark_s3_locations", False, "names none"),
         (S3 | {"spark_warehouse_dir": "s3://a/b"}, "spark_warehouse_dir", False, "s3a://"),
         (S3 | {"spark_separate_users": True}, "spark_connectors", True, "read and delete the data in s3a://lake"),
+        (S3 | {"spark_separate_users": True, "spark_history_dir": "s3a://logs/a"}, "spark_connectors", True, "a mounted directory"),
+        (S3 | {"spark_s3_locations": ["lake.2024/data"]}, "spark_s3_locations", False, "bucket's name"),
+        (S3 | {"spark_warehouse_dir": "s3a://my_lake/w"}, "spark_warehouse_dir", False, "bucket's name"),
+        (S3 | {"spark_version": "3.5.10"}, "spark_connectors", True, "3.5.10, overlapping appends"),
+        (S3 | {"spark_extra_versions": ["3.5.9"], "spark_daemons": "sparkd"}, "spark_connectors", True, "3.5.9, overlapping appends"),
         ({"spark_s3_region": "x"}, "spark_s3_region", True, "add s3"),
         ({"spark_history_dir": "s3a://a/b"}, "spark_history_dir", True, "add s3"),
         ({"spark_extra_jars": ["hadoop-aws-3.3.4.jar", "bundle-2.1.jar"]}, "spark_extra_jars", True, "Hadoop 3.5.0"),
@@ -107,6 +137,11 @@ def test_preflight_reports(variables, name, warning, text):
 def test_preflight_accepts_the_connector_and_hand_picked_jars():
     jars = {"spark_warehouse_dir": "s3a://a/b", "spark_extra_jars": ["hadoop-aws-3.5.0.jar", "bundle-2.1.jar", "x_2.13-2.12.jar"]}
     assert rules.check(inventory(everyone=S3)) == rules.check(inventory(everyone=jars)) == []
+
+
+@pytest.mark.parametrize("bucket", ["2024", "2024.lake", "lake-2024", "data.example.org"])
+def test_preflight_accepts_the_bucket_names_that_hadoop_can_parse(bucket):
+    assert list(preflight.check(inventory(everyone=S3 | {"spark_s3_locations": [bucket]}))) == []
 
 
 def test_event_logs_on_s3_are_an_error_only_if_the_installed_spark_has_no_s3_jar():

@@ -25,6 +25,12 @@ def test_preflight_warns_if_a_connect_server_has_executors_on_other_hosts() -> N
     assert not list(warehouse.check(inventory({**WITH, "spark_workers": ["edge"]})))
 
 
+@pytest.mark.parametrize(("location", "count"), [("/mnt/t", 1), ("hdfs://host/t", 1), ("s3a://b/t", 0)])
+def test_preflight_warns_about_overlapping_appends_to_a_shared_catalogs_tables(location: str, count: int) -> None:
+    given = {"spark_warehouse_dir": location, "spark_defaults": {"spark.sql.catalogImplementation": "hive"}}
+    assert [(found.variable, found.warning) for found in warehouse.check(inventory(LAB, given))] == [("spark_warehouse_dir", True)] * count
+
+
 @pytest.mark.parametrize(
     "given",
     [

@@ -30,7 +30,14 @@ _HOST_SUFFIXES = (".bindAddress", ".blockManager.port", ".extraClassPath", ".ext
 #: The properties of a group work only together. For example, every query fails if the default catalog has no class.
 _GROUPS = (
     ("spark.sql.catalog.", "spark.sql.defaultCatalog"),
-    ("spark.sql.catalogImplementation", "spark.sql.hive.metastore.", "spark.hadoop.javax.jdo.", "spark.hadoop.hive.metastore."),
+    (
+        "spark.sql.catalogImplementation",
+        "spark.sql.hive.metastore.",
+        "spark.hadoop.javax.jdo.",
+        "spark.hadoop.datanucleus.",
+        "spark.hadoop.hive.metastore.",
+        "spark.hadoop.hive.warehouse.",
+    ),
     ("spark.kryo.",),
     ("spark.jars.",),
 )

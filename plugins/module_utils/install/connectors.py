@@ -107,6 +107,8 @@ def s3_properties(variables: Variables, with_keys: bool = True) -> dict[str, Any
     is_compatible = bool(endpoint) and ".amazonaws.com" not in endpoint
     found = {
         "committer.name": "magic",
+        # By default, a commit aborts all uploads below its directory, including those of other jobs.
+        "committer.abort.pending.uploads": "false",
         # Each JVM expands these variables. A sparkd worker sets LOCAL_DIRS to directories that it removes with the application.
         "buffer.dir": "${env.LOCAL_DIRS:-${env.SPARK_LOCAL_DIRS:-${java.io.tmpdir}}}",
         "endpoint": endpoint,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors, spark_extras
@@ -14,6 +14,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connect
 VARIABLE = "spark_connectors"
 S3_VARIABLES = tuple(f"spark_s3_{name}" for name in ("endpoint", "region", "access_key", "secret_key", "locations"))
 ADD_S3 = f"add s3 to {VARIABLE}, and write the location as s3a://BUCKET/PATH."
+#: Matches the names that java.net.URI accepts as a host. Hadoop finds no bucket in other URLs.
+_USABLE_BUCKET = re.compile(r"[a-z0-9-]+|([a-z0-9-]+\.)+[a-z][a-z0-9-]*", re.IGNORECASE)
 _LISTS = (VARIABLE, "spark_extra_versions", "spark_s3_locations", "spark_maven_repositories")
 
 
@@ -50,7 +52,11 @@ def check(inventory: Inventory) -> Iterator[Problem]:
                 fix = f"set {name} to a release in docs/reference/connectors.md{f', such as {name_list(works)}' if works else ''}."
             is_needed = entry == "s3" and any(connectors.s3_locations(values).values())
             yield Problem(hosts, VARIABLE, entry, problem, fix, warning=lacking != versions and not is_needed)
-    yield from _s3(values, hosts) if "s3" in wanted else _without_s3(inventory, hosts)
+    if "s3" in wanted:
+        yield from _s3(values, hosts)
+        yield from _overlapping_appends(versions, hosts)
+    else:
+        yield from _without_s3(inventory, hosts)
 
 
 def unsupported(inventory: Inventory, host: str, variable: str) -> str:
@@ -92,12 +98,23 @@ def _without_s3(inventory: Inventory, hosts: tuple[str, ...]) -> Iterator[Proble
         yield Problem(hosts, name_list(unused), "", "Only the connector s3 reads these settings.", f"add s3 to {VARIABLE}.", warning=True)
 
 
+def _overlapping_appends(versions: Sequence[str], hosts: tuple[str, ...]) -> Iterator[Problem]:
+    # Before Hadoop 3.4, all writes to a directory share the subdirectory __magic, which each commit deletes (HADOOP-18797).
+    unsafe = [version for version in versions if version.startswith("3.") and connectors.release("s3", version)]
+    if unsafe:
+        problem = f"With Spark {name_list(unsafe)}, overlapping appends to one S3 directory can lose rows, although both report success."
+        yield Problem(hosts, VARIABLE, "s3", problem, "run one writer at a time, or use Iceberg or Spark 4.", warning=True)
+
+
 def _s3(values: Mapping[str, Any], hosts: tuple[str, ...]) -> Iterator[Problem]:
     locations = connectors.s3_locations(values)
     given = [(name, str(values.get(name))) for name in ("spark_history_dir", "spark_warehouse_dir")]
     for name, url in [*given, *(("spark_s3_locations", url) for url, is_own in locations.items() if not is_own)]:
         if url.lower().startswith("s3") and not re.fullmatch(r"s3a://[\w.-]+" + ("/.+" if (name, url) in given else "(/.*)?"), url):
             yield Problem(hosts, name, show("", url), "This is not an S3 location that Spark can use.", "write s3a://BUCKET/PATH.")
+        elif url.startswith("s3a://") and not _USABLE_BUCKET.fullmatch(url.split("/")[2]):
+            fix = "use a bucket whose name has no underscore, and no digit directly after its last dot."
+            yield Problem(hosts, name, show("", url), "Hadoop cannot parse this bucket's name.", fix)
     if not re.fullmatch(r"|(https?://)?[\w.:\[\]-]+(/[\w/.-]*)?", endpoint := str(values.get("spark_s3_endpoint") or "").strip()):
         yield Problem(hosts, "spark_s3_endpoint", show("", endpoint), "This is not a server's address.", "write https://HOST[:PORT].")
     missing = [name for name in ("spark_s3_access_key", "spark_s3_secret_key") if not values.get(name)]
@@ -109,4 +126,6 @@ def _s3(values: Mapping[str, Any], hosts: tuple[str, ...]) -> Iterator[Problem]:
     if values.get("spark_separate_users") and (locations or missing):
         shared = "whatever the hosts' instance role allows" if missing else f"the data in {name_list(list(locations))}"
         fix = "keep private data in buckets that the cluster's credentials cannot access, and let jobs bring their own keys."
+        if str(values.get("spark_history_dir")) in locations:
+            fix += " Event logs can contain secrets, so set spark_history_dir to a mounted directory."
         yield Problem(hosts, VARIABLE, "s3", f"Despite spark_separate_users, every user can read and delete {shared}.", fix, warning=True)

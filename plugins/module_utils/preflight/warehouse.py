@@ -30,6 +30,7 @@ def check(inventory: Inventory) -> Iterator[Problem]:
         elif value and (overriding := tuple(host for host in hosts if sets_property(host, "spark_defaults"))):
             problem = f"This property would override {VARIABLE}."
             yield Problem(overriding, "spark_defaults", WAREHOUSE_KEY, problem, "remove the property from spark_defaults.")
+    yield from _overlapping_appends(inventory)
     servers = tuple(
         host
         for host in inventory.members(GROUP)
@@ -42,3 +43,12 @@ def check(inventory: Inventory) -> Iterator[Problem]:
             "saveAsTable then fails, or leaves the table empty or incomplete."
         )
         yield Problem(servers, VARIABLE, "not set", problem, f"set {VARIABLE} to {_EXAMPLES}.", warning=True)
+
+
+def _overlapping_appends(inventory: Inventory) -> Iterator[Problem]:
+    """Warn if all jobs share a catalog whose tables use Hadoop's file committer, which keeps all writes in one _temporary directory."""
+    for value, hosts in inventory.by_value(VARIABLE, inventory.spark_hosts()):
+        defaults = written(as_dict(inventory.get(hosts[0], "spark_defaults")) or {})
+        if defaults.get("spark.sql.catalogImplementation") == "hive" and str(value).startswith(("/", "hdfs:")):
+            problem = "Overlapping appends to one table in this warehouse can lose rows, although both report success."
+            yield Problem(hosts, VARIABLE, show(VARIABLE, value), problem, "run one writer at a time, or use Iceberg.", warning=True)

@@ -190,7 +190,8 @@ class Verification:
         for url, step, cause in [(", ".join(locations), "list", error)] if error else failures:
             (self.found.problems if step == "list" or locations[url] else self.found.warnings).append(
                 f"Spark cannot {step} {url}: {self._quote(re.sub(r's3a://[^ ]+ ', '', cause))}. Check that the bucket exists, and check "
-                "spark_s3_endpoint, spark_s3_region, and the permissions of spark_s3_access_key or of the instance role."
+                "spark_s3_endpoint, spark_s3_region, and the permissions of spark_s3_access_key or of the instance role. If a private CA "
+                "issued the server's certificate, add that CA to Java's trust store on all hosts."
             )
         return self.found
 

@@ -11,6 +11,9 @@ spark = SparkSession.builder.getOrCreate()
 rows, found = spark.range(0, 1000, numPartitions=2).selectExpr("id", "id % 2 AS odd"), {}
 update = rows.where("id = 1").write.partitionBy("odd").mode("overwrite").option("partitionOverwriteMode", "dynamic")
 rows.write.partitionBy("odd").saveAsTable("numbers")
+rows.write.parquet("s3://lake/data/short-scheme")
+stream = spark.readStream.schema(rows.schema).parquet("s3://lake/data/short-scheme").writeStream.trigger(availableNow=True)
+stream.start("s3://lake/data/copy", checkpointLocation="s3://lake/data/checkpoint").awaitTermination()
 for path in ("s3a://private/updated", sys.argv[1]):
     rows.write.partitionBy("odd").parquet(path)
     try:

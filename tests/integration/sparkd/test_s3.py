@@ -5,10 +5,12 @@ import json
 import os
 import subprocess
 import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from data_servers import NO_METADATA, ROOT, block, recipes, seaweedfs, spark_home
+from data_servers import NO_METADATA, ROOT, block, recipes, seaweedfs, spark_home, with_upload_dates
 from test_local_paths import OPTIONS
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors
@@ -23,6 +25,8 @@ PLAY = """
     - import_role: {name: spark, tasks_from: connectors, rolespec_validate: false}
     - dump_spark_files: {dest: "{{ spark_install_root }}/files.json"}
 """
+#: The ids that appends_job.py writes.
+APPENDED = list(range(401_000))
 
 
 def install(root, variables):
@@ -52,6 +56,20 @@ def install(root, variables):
     return home
 
 
+def append_twice(home, s3, table, applications):
+    """Run the overlapping writes of appends_job.py in one application or in two, with a Spark from `install`. Both must succeed."""
+    environ = os.environ | NO_METADATA | {"SPARK_HOME": str(home), "SPARK_CONF_DIR": str(home.parent / "conf")}
+    with with_upload_dates(s3) as endpoint, tempfile.TemporaryDirectory() as signals, ThreadPoolExecutor() as threads:
+        command = [home / "bin/spark-submit", "--master", "local[2]", *OPTIONS, "--conf", "spark.eventLog.enabled=false"]
+        command += ["--conf", f"spark.hadoop.fs.s3a.endpoint={endpoint}", Path(__file__).with_name("appends_job.py"), table, signals]
+
+        def run(writes):
+            return subprocess.run([*command, *writes], cwd=signals, env=environ, capture_output=True, text=True, timeout=600)
+
+        for done in threads.map(run, [["long", "short"]] if applications == 1 else [["long"], ["short"]]):
+            assert done.returncode == 0, done.stdout[-3000:] + done.stderr[-3000:]
+
+
 @pytest.mark.parametrize("version", ["4.3.0", pytest.param("3.5.10", marks=pytest.mark.interop)])
 def test_a_job_without_any_s3_settings_uses_the_clusters_buckets_and_its_own(tmp_path, version, orphans):
     from pyarrow.parquet import read_table
@@ -63,6 +81,7 @@ def test_a_job_without_any_s3_settings_uses_the_clusters_buckets_and_its_own(tmp
         found = Verification(Request(getpass.getuser(), str(home), f"{tmp_path}/conf", s3_locations=locations)).run()
         assert [text.partition(": ")[0] for text in found.problems + found.warnings] == ["Spark cannot list s3a://private/x"]
         assert "No AWS Credentials" in found.problems[0]
+        assert "Java's trust store" in found.problems[0]
         assert s3.objects("lake") == s3.objects("logs") == []
 
         s3.write("lake/data/job.py", Path(__file__).with_name("s3_job.py").read_text())
@@ -74,12 +93,14 @@ def test_a_job_without_any_s3_settings_uses_the_clusters_buckets_and_its_own(tmp
             tmp_path / "cluster", masters=1, workers=1, cores=3, recovery="none", environ=environ, properties=defaults
         ) as cluster:
             command = [sys.executable, "-m", "sparkd.cli", "submit", "--masters", "{}:{}".format(*cluster.rest[0]), "--follow", *OPTIONS]
-            command += ["--properties-file", tmp_path / "keys", "--py", "s3a://lake/data/job.py", "--", tmp_path / "local"]
+            command += ["--properties-file", tmp_path / "keys", "--py", "s3://lake/data/job.py", "--", tmp_path / "local"]
             done = subprocess.run(command, capture_output=True, text=True, timeout=600)
         assert done.returncode == 0, done.stderr[-6000:]
 
         assert s3.column("lake/warehouse/numbers") == list(range(1000))
         assert json.loads(s3.read("lake/warehouse/numbers/_SUCCESS"))["committer"] == "magic"
+        assert s3.column("lake/data/short-scheme") == s3.column("lake/data/copy") == list(range(1000))
+        assert json.loads(s3.read("lake/data/short-scheme/_SUCCESS"))["committer"] == "magic"
         errors = json.loads(done.stdout)
         assert "does not support dynamicPartitionOverwrite" in errors.pop("s3a://private/updated")
         assert not errors
@@ -88,3 +109,7 @@ def test_a_job_without_any_s3_settings_uses_the_clusters_buckets_and_its_own(tmp
         (events,) = map(s3.read, s3.objects("logs/spark"))
         assert "SparkListenerApplicationEnd" in events
         assert [key for pair in s3.keys.values() for key in pair if key in events + done.stderr] == []
+
+        if version != "3.5.10":  # tests/connectors/test_tables.py has the other cases.
+            append_twice(home, s3, "s3a://lake/data/appends", applications=1)
+            assert s3.column("lake/data/appends") == APPENDED

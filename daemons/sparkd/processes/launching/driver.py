@@ -193,7 +193,8 @@ def _with_connectors(
     """Return a driver with the properties of the connectors in its Spark home. The submitter's Spark may have other connectors."""
     listing = Path(home, connectors.INSTALLED)
     installed = listing.read_text().split() if listing.exists() else ()
-    return _replace_properties(description, command, connectors.configured(description.properties, installed, defaults))
+    properties = connectors.configured(description.properties, installed, defaults)
+    return _replace_properties(description, command, connectors.exclude_installed_delta(properties, installed))
 
 
 def _replace_properties(

@@ -66,7 +66,7 @@ spark_shuffle_service: true
 
 # --- Versions and download sources ---
 
-# 4.3.0 and 3.5.9 are tested.
+# 4.3.0 and 3.5.9 are tested. Spark 4.3 has neither Iceberg nor Delta Lake. For these table formats, use 4.1.4 (see docs/data.md).
 spark_version: 4.3.0
 # The source is pypi (the pyspark package, which contains the full distribution), archive (Apache's tarball from spark_mirrors) or local
 # (spark_local_file). The controller downloads and verifies Spark once. The hosts need internet access only for OS packages.
