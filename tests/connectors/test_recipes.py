@@ -1,111 +1,30 @@
-"""The recipes of docs/data.md on a secure lab with separate users. The servers listen on this machine's address in the lab's network."""
+"""The recipes of docs/data.md with table formats, on a secure lab with separate users."""
 
-import contextlib
 import json
-import os
 import re
 import secrets
 import shutil
 import subprocess
-import sys
-import time
-from pathlib import Path
 
 import data_servers
 import pytest
-from data_servers import NO_METADATA, ROOT, block, spark_home
-
-from sparkd.client import rest
+from data_lab import GATEWAY, HERE, SHARED, container, deployed, run, until
+from data_servers import block, spark_home
 
 pytestmark = pytest.mark.timeout(3600)
-HERE, SHARED, GATEWAY = Path(__file__).parent, ROOT / ".lab/lab/shared/data", "192.168.88.1"
 VERSION, EXTRA_VERSION = "4.1.4", "4.3.0"
-QUICK = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 SMALL = ["--executor-memory", "900m", "--executor-cores", "1", "--total-executor-cores", "1", "--conf", "spark.sql.shuffle.partitions=1"]
 #: Only a class of the package can compute this result.
 PACKAGE = "commons-validator:commons-validator:1.9.0"
 NEEDS_PACKAGE = "SELECT id FROM range(10) WHERE reflect('org.apache.commons.validator.GenericValidator', 'isInt', string(id)) = 'true'"
 
 
-def run(*command, cwd=ROOT, **options):
-    done = subprocess.run(list(map(str, command)), cwd=cwd, capture_output=True, text=True, **options)
-    assert done.returncode == 0, done.stdout[-6000:] + done.stderr[-6000:]
-    print(done.stderr[-2000:])
-    return done.stdout
-
-
-def until(condition):
-    for _ in range(300):
-        if found := condition():
-            return found
-        time.sleep(1)
-    pytest.fail("the wait timed out")
-
-
-def container(address):
-    return "spark" + re.search(r"192\.168\.88\.(\d+)", str(address))[1]
-
-
-class Lab:
-    def __init__(self, directory, stack):
-        self.directory, self.password, self.project = directory, secrets.token_hex(), directory / "project"
-        shutil.copytree(HERE / "project", self.project)
-        self.s3 = stack.enter_context(data_servers.seaweedfs(directory, GATEWAY))
-        tables = ["CREATE TABLE orders AS SELECT id, id % 5 AS day FROM generate_series(0, 99999) id", "CREATE DATABASE iceberg"]
-        self.database = stack.enter_context(data_servers.postgresql(directory / "postgresql.log", GATEWAY, self.password, tables))
-        variables = data_servers.recipes(
-            ["S3", "Iceberg", "Delta Lake", "PostgreSQL and Kafka"], self.s3, {"db.example.com": self.database}
-        )
-        variables |= {"cluster_secure": True, "spark_separate_users": True, "vault_catalog_password": self.password}
-        variables["spark_web_users"] = {"ada": {"role": "submitter", "grants": ["history"]}, "bob": {"role": "submitter"}}
-        variables |= {"spark_extra_versions": [EXTRA_VERSION], "spark_python_packages": [], "spark_history_memory": "768m"}
-        variables |= {"spark_session_timeout_ms": 6000, "spark_silence_timeout_s": 15, "zookeeper_sync_limit": 20}
-        variables |= {"spark_worker_memory": "5g", "spark_environment": NO_METADATA | {"JAVA_TOOL_OPTIONS": QUICK}}
-        (directory / "variables.json").write_text(json.dumps(variables))
-        self.play("site.yml")
-        self.play("playbooks/client.yml", "-e", f"client_name=ada client_dir={directory}/ada")
-        self.play("playbooks/client.yml", "-e", f"client_name=bob client_dir={directory}/bob")
-        environ = json.loads(self.shell(sys.executable, "-c", "import json, os; print(json.dumps(dict(os.environ)))"))
-        self.client = rest.connect("", environ)
-
-    def play(self, *arguments, cwd=ROOT):
-        return run("ansible-playbook", "-i", ROOT / "inventory/lab", "-e", f"@{self.directory}/variables.json", *arguments, cwd=cwd)
-
-    def shell(self, *command, bundle="ada", scripts=("env.sh",), **environ):
-        script = "".join(f". {self.directory}/{bundle}/{name} && " for name in scripts) + 'exec "$@"'
-        environ = os.environ | NO_METADATA | {"JAVA_TOOL_OPTIONS": QUICK, "SPARK_LOCAL_IP": GATEWAY} | environ
-        return run("bash", "-c", script, "bash", *command, cwd=self.project, env=environ)
-
-    def submit(self, *arguments, bundle="ada"):
-        return self.shell("sparkd", "submit", *SMALL, "--working-dir", ".", *arguments, bundle=bundle).strip()
-
-    def get(self, path, bundle="ada"):
-        script = 'curl -sS --cacert "$SPARKD_CA_FILE" -H "Authorization: Bearer $(cat "$SPARKD_TOKEN_FILE")" "$0"'
-        return self.shell("sh", "-c", script, f"https://{self.leader()[0]}:8080{path}", bundle=bundle)
-
-    def leader(self):
-        self.client.workers()
-        return self.client.leader
-
-    def succeeded(self, driver):
-        until(lambda: self.client.driver(driver)["ended_ms"])
-        assert self.client.driver(driver)["state"] == "FINISHED", self.shell("sparkd", "status", driver)
-        return self.shell("sparkd", "logs", driver)
-
-    def wait_for_workers(self):
-        until(lambda: sum(worker["state"] == "ALIVE" for worker in self.client.workers()) == 2)
-
-
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory):
-    with contextlib.ExitStack() as stack:
-        if os.environ.get("KEEP_LAB"):
-            stack.callback(run, "podman", "kill", "spark82", "spark83", "spark84")
-        else:
-            assert not SHARED.exists(), "these tests need a new lab: run make down"
-            stack.callback(run, "make", "down")
-        run("make", "lab")
-        yield Lab(tmp_path_factory.mktemp("lab"), stack)
+    variables = {"spark_extra_versions": [EXTRA_VERSION], "spark_python_packages": [], "spark_worker_memory": "5g"}
+    variables["spark_session_timeout_ms"] = 6000
+    with deployed(tmp_path_factory.mktemp("lab"), ["S3", "Iceberg", "Delta Lake", "PostgreSQL and Kafka"], variables, sizes=SMALL) as lab:
+        yield lab
 
 
 @pytest.fixture(scope="module")
@@ -163,6 +82,30 @@ def test_both_table_formats_work_with_a_bundle_of_release_0_3_0(lab):
     found = json.loads(lab.submit("--follow", *options, "--py", "tables.py", bundle="old"))
     assert found["iceberg"] == found["delta"] == sorted([1, *range(0, 1000, 2)])
     assert [name.split(".")[1] for name in found["extensions"]] == ["example", "delta", "apache"]
+
+
+def test_tables_on_the_hosts_own_disks_fail_unless_they_are_exported(lab):
+    """The driver's worker has no memory left for the executor, which therefore runs on the other host."""
+    for host in ("spark83", "spark84"):
+        run("podman", "exec", host, "install", "-d", "-m", "1777", "/data", "/data/nfs", "/data/samba", "/data/ganesha")
+        exports = {
+            "/var/lib/nfs/etab": "/data/nfs\t*(rw)",
+            "/etc/samba/smb.conf": "[data]\n  path = /data/samba/",
+            "/etc/ganesha/ganesha.conf": 'EXPORT {\n  Path = "/data/ganesha";\n}',
+        }
+        for path, text in exports.items():
+            run("podman", "exec", "-i", host, "install", "-D", "-m", "644", "/dev/stdin", path, input=f"{text}\n")
+    shutil.copy(HERE / "local_tables_job.py", lab.project)
+    (shared := SHARED / secrets.token_hex()).mkdir()
+    shared.chmod(0o777)
+    private = ["/tmp/tables", "/data/tables"]
+    accepted = ["/data/nfs", "/data/samba", "/data/ganesha", f"/srv/shared/data/{shared.name}"]
+    options = ["--follow", "--memory", "4500m", "--conf", "spark.task.maxFailures=1", "--py", "local_tables_job.py"]
+    found = json.loads(lab.submit(*options, "--", *private, *accepted))
+    assert {path for path, error in found.items() if "is not shared" in error} == {
+        f"{directory}/{kind}" for directory in private for kind in ("delta", "iceberg", "stream")
+    }
+    assert [found[f"{accepted[-1]}/{kind}"] for kind in ("delta", "iceberg", "stream")] == [""] * 3
 
 
 def test_a_driver_on_the_laptop_gets_the_connectors_only_from_the_bundles_script(lab):

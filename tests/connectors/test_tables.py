@@ -1,0 +1,143 @@
+"""Overlapping appends and table formats on loopback, with the jars and the configuration that the role installs."""
+
+import dataclasses
+import json
+import os
+import secrets
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from data_lab import HERE, QUICK
+from data_servers import NO_METADATA, S3, postgresql, recipes, seaweedfs
+from pyarrow.dataset import dataset
+from test_local_paths import submit
+from test_s3 import APPENDED, append_twice, install
+from unshared_cluster import UnsharedCluster
+
+from sparkd.config import files
+
+pytestmark = pytest.mark.usefixtures("orphans")
+all_versions = pytest.mark.parametrize("spark", ["3.5.10", "4.1.4", "4.3.0"], indirect=True)
+with_table_formats = pytest.mark.parametrize("spark", ["3.5.10", "4.1.4"], indirect=True)
+KINDS = ("delta", "iceberg", "stream")
+
+
+@dataclasses.dataclass
+class Spark:
+    version: str
+    home: Path
+    s3: S3
+
+    def cluster(self, directory, **sizes):
+        defaults = files.properties((self.home.parent / "conf/spark-defaults.conf").read_text())
+        del defaults["spark.master"]
+        defaults["spark.eventLog.enabled"] = "false"
+        environ = os.environ | NO_METADATA | {"SPARK_HOME": str(self.home)}
+        return UnsharedCluster(directory, masters=1, recovery="none", environ=environ, properties=defaults, **sizes)
+
+
+@pytest.fixture(scope="module")
+def installations(tmp_path_factory):
+    """A function that installs a Spark version once. All versions share the servers."""
+    directory = tmp_path_factory.mktemp("servers")
+    password = secrets.token_hex()
+    installed = {}
+    with (
+        pytest.MonkeyPatch.context() as patch,
+        seaweedfs(directory) as s3,
+        postgresql(directory / "postgresql.log", "127.0.0.1", password, ["CREATE DATABASE iceberg"]) as database,
+    ):
+        patch.setenv("JAVA_TOOL_OPTIONS", QUICK, prepend=" ")
+
+        def get(version):
+            if version not in installed:
+                headings = ["S3"] if version == "4.3.0" else ["S3", "Iceberg", "Delta Lake"]
+                variables = recipes(headings, s3, {"db.example.com": database})
+                variables |= {"spark_version": version, "vault_catalog_password": password}
+                installed[version] = Spark(version, install(tmp_path_factory.mktemp("spark"), variables), s3)
+            return installed[version]
+
+        yield get
+
+
+@pytest.fixture
+def spark(request, installations):
+    return installations(request.param)
+
+
+def local_ids(directory):
+    paths = [str(path) for path in directory.rglob("[!.]*.parquet")]
+    return sorted(dataset(paths).to_table()["id"].to_pylist()) if paths else []
+
+
+@all_versions
+@pytest.mark.parametrize("applications", [1, 2])
+def test_overlapping_appends_on_s3_keep_all_rows_only_with_spark_4(spark, applications):
+    path = f"lake/data/{secrets.token_hex(4)}"
+    append_twice(spark.home, spark.s3, f"s3a://{path}", applications)
+    ids = spark.s3.column(path)
+    print(f"{len(ids)} of {len(APPENDED)} rows")
+    if spark.version.startswith("3."):
+        assert set(ids) < set(APPENDED), "the limit in docs/data.md and in preflight no longer applies"
+    else:
+        assert ids == APPENDED
+
+
+@pytest.mark.parametrize("spark", ["3.5.10", "4.3.0"], indirect=True)
+def test_overlapping_appends_on_a_mounted_directory_lose_rows(spark, tmp_path):
+    append_twice(spark.home, spark.s3, tmp_path / "table", applications=2)
+    ids = local_ids(tmp_path / "table")
+    print(f"{len(ids)} of {len(APPENDED)} rows")
+    assert set(ids) < set(APPENDED), "the limit in docs/data.md and in preflight no longer applies"
+
+
+@with_table_formats
+def test_overlapping_appends_to_iceberg_keep_all_rows(spark):
+    name = f"t{secrets.token_hex(4)}"
+    append_twice(spark.home, spark.s3, f"lake.shop.{name}", applications=2)
+    assert spark.s3.column(f"lake/iceberg/shop/{name}/data") == APPENDED
+    latest = max(path for path in spark.s3.objects(f"lake/iceberg/shop/{name}/metadata") if path.endswith(".json"))
+    assert [snapshot["summary"]["total-records"] for snapshot in json.loads(spark.s3.read(latest))["snapshots"]] == ["1000", "401000"]
+
+
+@with_table_formats
+def test_a_table_on_an_unshared_path_fails_unless_the_check_is_off(spark, tmp_path):
+    program = {"main.py": (HERE / "local_tables_job.py").read_text()}
+    with spark.cluster(tmp_path, workers=2, cores=1) as cluster:
+        (cluster.shared / "delta").mkdir()
+        for disk in cluster.disks.values():  # The driver of an earlier job may have run on the executor's host.
+            (disk / "delta/_delta_log").mkdir(parents=True)
+        errors = json.loads(submit(cluster, program, "--", cluster.shared, cluster.private).stdout)
+        for kind in KINDS:
+            assert errors[f"{cluster.shared}/{kind}"] == ""
+            assert local_ids(cluster.shared / kind) == list(range(100))
+            assert f"{cluster.private}/{kind}{'' if kind == 'delta' else '/data'} is not shared" in errors[f"{cluster.private}/{kind}"]
+        assert [local_ids(disk) for disk in cluster.disks.values()] == [[], []]
+
+        submit(cluster, program, "--conf", "spark.sparkd.checkLocalWrites=false", "--", cluster.private)
+        assert sorted(len(local_ids(disk)) for disk in cluster.disks.values()) == [0, 300]
+
+
+@with_table_formats
+def test_tables_on_the_private_disk_of_a_single_host_keep_all_rows(spark, tmp_path):
+    with spark.cluster(tmp_path, workers=1, cores=2) as cluster:
+        done = submit(cluster, {"main.py": (HERE / "local_tables_job.py").read_text()}, "--", cluster.private)
+    assert set(json.loads(done.stdout).values()) == {""}
+    (disk,) = cluster.disks.values()
+    assert [local_ids(disk / kind) for kind in KINDS] == [list(range(100))] * 3
+
+
+@pytest.mark.parametrize(("spark", "package"), [("3.5.10", "3.3.3"), ("4.1.4", "4.4.1")], indirect=["spark"])
+def test_the_tutorials_of_both_formats_work_without_a_maven_repository(spark, package, tmp_path):
+    install_package = [sys.executable, "-m", "pip", "install", "--quiet", "--target", tmp_path / "laptop"]
+    resolver = f'<ibiblio name="empty" m2compatible="true" root="{tmp_path.as_uri()}/empty"/>'
+    (tmp_path / "ivy.xml").write_text(f'<ivysettings><settings defaultResolver="empty"/><resolvers>{resolver}</resolvers></ivysettings>')
+    options = ["--conf", f"spark.jars.ivySettings={tmp_path}/ivy.xml", "--conf", f"spark.jars.ivy={tmp_path}/ivy"]
+    with spark.cluster(tmp_path, workers=1, cores=2) as cluster:
+        subprocess.run([*install_package, "--no-deps", f"delta-spark=={package}"], check=True)  # Its dependency is all of PySpark.
+        subprocess.run([*install_package, "importlib-metadata"], check=True)
+        done = submit(cluster, {"main.py": (HERE / "tutorials_job.py").read_text()}, *options, "--", f"t{package[0]}")
+    assert json.loads(done.stdout.splitlines()[-1]) == {"delta": 10, "exists before": False, "exists after": True, "view": 5}
+    assert spark.s3.column(f"lake/data/t{package[0]}") == list(range(10))
