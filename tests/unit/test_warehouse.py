@@ -31,6 +31,12 @@ def test_preflight_warns_about_overlapping_appends_to_a_shared_catalogs_tables(l
     assert [(found.variable, found.warning) for found in warehouse.check(inventory(LAB, given))] == [("spark_warehouse_dir", True)] * count
 
 
+def test_preflight_warns_about_overlapping_appends_of_connect_sessions() -> None:
+    given = {"spark_warehouse_dir": "/mnt/t", "spark_connect_properties": {"spark.sql.catalogImplementation": "hive"}}
+    groups = {"spark_masters": ["a"], "spark_workers": ["a"], "spark_connect": ["a"]}
+    assert [(found.variable, found.warning) for found in warehouse.check(inventory(groups, given))] == [("spark_warehouse_dir", True)]
+
+
 @pytest.mark.parametrize(
     "given",
     [

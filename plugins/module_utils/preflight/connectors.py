@@ -111,7 +111,7 @@ def _s3(values: Mapping[str, Any], hosts: tuple[str, ...]) -> Iterator[Problem]:
     given = [(name, str(values.get(name))) for name in ("spark_history_dir", "spark_warehouse_dir")]
     for name, url in [*given, *(("spark_s3_locations", url) for url, is_own in locations.items() if not is_own)]:
         if url.lower().startswith("s3") and not re.fullmatch(r"s3a://[\w.-]+" + ("/.+" if (name, url) in given else "(/.*)?"), url):
-            yield Problem(hosts, name, show("", url), "This is not an S3 location that Spark can use.", "write s3a://BUCKET/PATH.")
+            yield Problem(hosts, name, show("", url), "This variable needs an s3a:// location.", "write s3a://BUCKET/PATH.")
         elif url.startswith("s3a://") and not _USABLE_BUCKET.fullmatch(url.split("/")[2]):
             fix = "use a bucket whose name has no underscore, and no digit directly after its last dot."
             yield Problem(hosts, name, show("", url), "Hadoop cannot parse this bucket's name.", fix)

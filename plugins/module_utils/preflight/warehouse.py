@@ -46,9 +46,12 @@ def check(inventory: Inventory) -> Iterator[Problem]:
 
 
 def _overlapping_appends(inventory: Inventory) -> Iterator[Problem]:
-    """Warn if all jobs share a catalog whose tables use Hadoop's file committer, which keeps all writes in one _temporary directory."""
+    """Warn if jobs or Connect sessions share a catalog whose tables use Hadoop's file committer, which keeps all writes in one _temporary directory."""
     for value, hosts in inventory.by_value(VARIABLE, inventory.spark_hosts()):
-        defaults = written(as_dict(inventory.get(hosts[0], "spark_defaults")) or {})
-        if defaults.get("spark.sql.catalogImplementation") == "hive" and str(value).startswith(("/", "hdfs:")):
+        mappings = [inventory.get(hosts[0], "spark_defaults")]
+        mappings += [inventory.get(host, "spark_connect_properties") for host in inventory.members(GROUP)]
+        catalogs = [written(as_dict(mapping) or {}).get("spark.sql.catalogImplementation") for mapping in mappings]
+        if "hive" in catalogs and str(value).startswith(("/", "hdfs:")):
             problem = "Overlapping appends to one table in this warehouse can lose rows, although both report success."
-            yield Problem(hosts, VARIABLE, show(VARIABLE, value), problem, "run one writer at a time, or use Iceberg.", warning=True)
+            fix = "run one writer at a time, or use Iceberg on a Spark version that has it (see docs/data.md)."
+            yield Problem(hosts, VARIABLE, show(VARIABLE, value), problem, fix, warning=True)

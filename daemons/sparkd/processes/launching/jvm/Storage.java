@@ -7,7 +7,9 @@ import java.net.NetworkInterface;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Paths;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -16,6 +18,8 @@ import java.util.stream.Stream;
 final class Storage {
     private static final int DEVICE = 2, ROOT = 3, MOUNT_POINT = 4;
     private static final Pattern SHARE = Pattern.compile("(?im)^\\s*path\\s*=\\s*\"?(?<path>/[^\";\\n]*)");
+    private static final Pattern INCLUDE = Pattern.compile("(?im)^\\s*(include\\s*=|%include|%dir|%url)");
+    private static final Pattern HOMES = Pattern.compile("(?im)^\\s*\\[homes\\]");
     private static volatile Storage last;
 
     /** Whether the storage is a disk or memory of this machine, which has no outdated cache. */
@@ -42,19 +46,44 @@ final class Storage {
         } else {
             boolean whole = mount[ROOT].equals("/") || mount[mount.length - 1].endsWith(",subvol=" + mount[ROOT]);
             boolean containerVolume = !whole && !mount[MOUNT_POINT].equals("/");
-            isPrivate = !containerVolume && !isExported(path) && !isThisHost(driverHost);
+            isPrivate = !containerVolume && !isExported(mount, path) && !isThisHost(driverHost);
         }
     }
 
-    /** Returns whether the kernel's NFS server, Samba or NFS-Ganesha exports a path. */
-    private static boolean isExported(String path) {
-        Matcher share = SHARE.matcher(read("/etc/samba/smb.conf") + "\n" + read("/etc/ganesha/ganesha.conf"));
-        while (share.find()) {
-            if (contains(new File(share.group("path").trim()).getPath(), path)) {
+    /** Returns whether a path may be exported. An export can be a symbolic link or a bind mount of the directory that jobs use. */
+    private static boolean isExported(String[] mount, String path) throws IOException {
+        for (String export : exports()) {
+            String directory = new File(export).getCanonicalPath();
+            String[] itsMount = mount("self", directory);
+            boolean isOnSameDisk = itsMount != null && contains("/" + location(itsMount, directory), "/" + location(mount, path));
+            if (isOnSameDisk || contains(directory, path)) {
                 return true;
             }
         }
-        return table("/var/lib/nfs/etab").anyMatch(export -> contains(export[0], path));
+        return false;
+    }
+
+    /** Returns the directories that the kernel's NFS server, Samba or NFS-Ganesha may export. */
+    private static List<String> exports() {
+        StringBuilder configuration = new StringBuilder(read("/etc/samba/smb.conf") + "\n" + read("/etc/ganesha/ganesha.conf"));
+        File[] userShares = new File("/var/lib/samba/usershares").listFiles();
+        for (File share : userShares == null ? new File[0] : userShares) {
+            configuration.append("\n").append(read(share.getPath()));
+        }
+        List<String> exports = new ArrayList<>();
+        if (INCLUDE.matcher(configuration).find()) {
+            exports.add("/"); // An included file can export any directory.
+        }
+        if (HOMES.matcher(configuration).find()) {
+            exports.add("/home");
+        }
+        Matcher share = SHARE.matcher(configuration);
+        while (share.find()) {
+            // Samba substitutes variables such as %U, so only the directories before the first variable are known.
+            exports.add(share.group("path").trim().replaceFirst("[^/]*%.*", ""));
+        }
+        table("/var/lib/nfs/etab").filter(fields -> fields.length > 1).forEach(fields -> exports.add(fields[0]));
+        return exports;
     }
 
     static boolean isThisHost(String host) throws IOException {
