@@ -46,7 +46,7 @@ def check(inventory: Inventory) -> Iterator[Problem]:
 
 
 def _overlapping_appends(inventory: Inventory) -> Iterator[Problem]:
-    """Warn if jobs or Connect sessions share a catalog whose tables use Hadoop's file committer, which keeps all writes in one _temporary directory."""
+    """Warn if jobs or Connect sessions share tables that use Hadoop's file committer, whose writes share one _temporary directory."""
     for value, hosts in inventory.by_value(VARIABLE, inventory.spark_hosts()):
         mappings = [inventory.get(hosts[0], "spark_defaults")]
         mappings += [inventory.get(host, "spark_connect_properties") for host in inventory.members(GROUP)]
