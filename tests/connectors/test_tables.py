@@ -29,6 +29,7 @@ class Spark:
     version: str
     home: Path
     s3: S3
+    catalog: dict  # The properties of the recipe for one catalog.
 
     def cluster(self, directory, **sizes):
         defaults = files.properties((self.home.parent / "conf/spark-defaults.conf").read_text())
@@ -43,20 +44,23 @@ def installations(tmp_path_factory):
     """A function that installs a Spark version once. All versions share the servers."""
     directory = tmp_path_factory.mktemp("servers")
     password = secrets.token_hex()
+    databases = ["CREATE DATABASE iceberg", "CREATE DATABASE metastore"]
     installed = {}
     with (
         pytest.MonkeyPatch.context() as patch,
         seaweedfs(directory) as s3,
-        postgresql(directory / "postgresql.log", "127.0.0.1", password, ["CREATE DATABASE iceberg"]) as database,
+        postgresql(directory / "postgresql.log", "127.0.0.1", password, databases) as database,
     ):
         patch.setenv("JAVA_TOOL_OPTIONS", QUICK, prepend=" ")
+        catalog = recipes(["One catalog"], s3, {"db.example.com": database})["spark_defaults"]
+        catalog["spark.hadoop.javax.jdo.option.ConnectionPassword"] = password
 
         def get(version):
             if version not in installed:
                 headings = ["S3"] if version == "4.3.0" else ["S3", "Iceberg", "Delta Lake"]
                 variables = recipes(headings, s3, {"db.example.com": database})
                 variables |= {"spark_version": version, "vault_catalog_password": password}
-                installed[version] = Spark(version, install(tmp_path_factory.mktemp("spark"), variables), s3)
+                installed[version] = Spark(version, install(tmp_path_factory.mktemp("spark"), variables), s3, catalog)
             return installed[version]
 
         yield get
@@ -127,6 +131,25 @@ def test_tables_on_the_private_disk_of_a_single_host_keep_all_rows(spark, tmp_pa
     assert set(json.loads(done.stdout).values()) == {""}
     (disk,) = cluster.disks.values()
     assert [local_ids(disk / kind) for kind in KINDS] == [list(range(100))] * 3
+
+
+@with_table_formats
+def test_the_next_job_appends_to_the_catalogs_parquet_and_delta_tables(spark, tmp_path):
+    suffix = secrets.token_hex(4)
+    program = f"""
+import sys
+from pyspark.sql import SparkSession
+spark = SparkSession.builder.config("spark.databricks.delta.snapshotPartitions", 1).getOrCreate()
+for kind in ("parquet", "delta"):
+    spark.range(*map(int, sys.argv[1:])).write.format(kind).mode("append").saveAsTable(kind + "_{suffix}")
+    print(spark.table(kind + "_{suffix}").count())
+"""
+    options = [f"--conf={key}={value}" for key, value in spark.catalog.items()]
+    with spark.cluster(tmp_path, workers=1, cores=2) as cluster:
+        counts = [submit(cluster, {"main.py": program}, *options, "--", *ids).stdout.split() for ids in (("0", "10"), ("10", "20"))]
+    assert counts == [["10", "10"], ["20", "20"]]
+    for kind in ("parquet", "delta"):
+        assert spark.s3.column(f"lake/warehouse/{kind}_{suffix}") == list(range(20))
 
 
 @pytest.mark.parametrize(("spark", "package"), [("3.5.10", "3.3.3"), ("4.1.4", "4.4.1")], indirect=["spark"])

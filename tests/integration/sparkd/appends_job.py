@@ -1,5 +1,6 @@
-"""appends_job.py TABLE SIGNALS WRITE...: run the writes `long` and `short`. The short write commits during the long write's last task.
+"""appends_job.py TABLE SIGNALS WRITE...: run the writes `long` and `short`.
 
+The short write commits during the third of the long write's four tasks.
 TABLE is a path, or the name of an Iceberg table. Together, the writes append the ids from 0 to 400,999.
 """
 
@@ -24,8 +25,8 @@ def wait_for(name):
 
 
 @udf("long", useArrow=False)
-def pause_at_the_end(number):
-    if number == LONG_ROWS - 1:
+def pause_in_third_task(number):
+    if number == LONG_ROWS * 3 // 4 - 1:  # The task has opened its file before this last row.
         Path(signals, "paused").touch()
         wait_for("committed")
     return number
@@ -42,7 +43,7 @@ def write(name):
     if name == "long":
         if "/" not in table:
             spark.sql(f"CREATE TABLE {table} (id BIGINT) USING iceberg")
-        append(spark.range(0, LONG_ROWS, numPartitions=4).select(pause_at_the_end("id").alias("id")))
+        append(spark.range(0, LONG_ROWS, numPartitions=4).select(pause_in_third_task("id").alias("id")))
         return
     wait_for("paused")
     try:

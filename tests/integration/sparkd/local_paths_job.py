@@ -36,7 +36,9 @@ def stream(path):
 def count_in_stream(checkpoint):
     counts = spark.readStream.schema(rows.schema).csv(f"{shared}/append").groupBy().count()
     writer = counts.writeStream.trigger(availableNow=True).outputMode("complete").queryName("counts")
-    writer.start(format="memory", checkpointLocation=checkpoint).awaitTermination()
+    if checkpoint:
+        writer = writer.option("checkpointLocation", checkpoint)
+    writer.start(format="memory").awaitTermination()
     return spark.table("counts").first()[0]
 
 

@@ -60,7 +60,8 @@ def append_twice(home, s3, table, applications):
     """Run the overlapping writes of appends_job.py in one application or in two, with a Spark from `install`. Both must succeed."""
     environ = os.environ | NO_METADATA | {"SPARK_HOME": str(home), "SPARK_CONF_DIR": str(home.parent / "conf")}
     with with_upload_dates(s3) as endpoint, tempfile.TemporaryDirectory() as signals, ThreadPoolExecutor() as threads:
-        command = [home / "bin/spark-submit", "--master", "local[2]", *OPTIONS, "--conf", "spark.eventLog.enabled=false"]
+        master = "local[2]" if applications == 1 else "local[1]"  # Each write has one core.
+        command = [home / "bin/spark-submit", "--master", master, *OPTIONS, "--conf", "spark.eventLog.enabled=false"]
         command += ["--conf", f"spark.hadoop.fs.s3a.endpoint={endpoint}", Path(__file__).with_name("appends_job.py"), table, signals]
 
         def run(writes):
