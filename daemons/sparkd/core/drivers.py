@@ -343,11 +343,9 @@ def _report_current_attempt(
         driver.resources = process.resources
         cluster.touch("driver", driver.id)
     if event is DriverEvent.LOST_SUPERVISED:
-        description = driver.description
         if process.evicted:
             _note_expired_timeout(driver, now)
-        may_move = process.evicted and (description.retries is not None or description.repeatable)
-        if driver.is_wanted and (description.supervise or may_move):
+        if _continues_elsewhere(driver, process):
             relaunch(cluster, driver, now, f"worker {worker.id} cannot continue running it: {process.message}")
             return
         event = DriverEvent.KILLED if driver.kill_requested else DriverEvent.FAILED
@@ -400,6 +398,13 @@ def _report_current_attempt(
         process.message,
         f"{event}, exit code {exit_status(process.exit_code)}" if process.exit_code is not None else event,
     )
+
+
+def _continues_elsewhere(driver: Driver, process: ProcessReport) -> bool:
+    """Return whether a driver gets another attempt after its worker has reported that it cannot continue running the driver."""
+    description = driver.description
+    may_repeat = description.retries is not None or description.repeatable
+    return driver.is_wanted and (description.supervise or (bool(process.evicted) and may_repeat))
 
 
 def _should_move(cluster: ClusterState, driver: Driver, backoff_s: float) -> bool:
