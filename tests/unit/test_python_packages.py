@@ -76,3 +76,9 @@ def test_a_master_that_missed_a_change_does_not_revert_it() -> None:
     stale = probe(current="first", activated=110, locks={"first": "old"})
     updated = probe(current="second", activated=210, locks={"first": "old", "second": "new"})
     assert [python_packages.deployed(masters)[0] for masters in ([stale, updated], [updated, stale])] == ["new", "new"]
+
+
+def test_the_launcher_asks_for_site_yml_if_its_python_was_removed(tmp_path):
+    (tmp_path / "python3").symlink_to(tmp_path / "python3.11")
+    done = subprocess.run(["sh", "-c", python_packages.launcher(f"{tmp_path}/python3")], capture_output=True, text=True)
+    assert done.returncode == 127 and "Run site.yml" in done.stderr

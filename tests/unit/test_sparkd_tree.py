@@ -20,6 +20,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGE = ROOT / "daemons" / "sparkd"
 TARGET = Target("3.11", "x86_64")
+RUNNING = "{}.{}".format(*sys.version_info)
 
 
 def wheel(path: Path, **files: str) -> Path:
@@ -88,8 +89,9 @@ def test_the_archive_is_reproducible_and_its_command_is_isolated(tmp_path: Path)
         wheel(tmp_path / "other-1-py3-none-any.whl", **{"other.py": "WORD = 'hello'\n", "other/tests/x.py": ""})
     )
     entry = sparkd_tree.entry_point(own, "sparkd")
-    tree = sparkd_tree.pack(TARGET, "1", entry, [own, other], sys.executable)
-    assert tree == sparkd_tree.pack(TARGET, "1", entry, [other, own], sys.executable)
+    target = Target(RUNNING, "x86_64")
+    tree = sparkd_tree.pack(target, "1", entry, [own, other], sys.executable)
+    assert tree == sparkd_tree.pack(target, "1", entry, [other, own], sys.executable)
     assert tree.sha256 == hashlib.sha256(tree.content).hexdigest()
     with tarfile.open(fileobj=io.BytesIO(tree.content)) as tar:
         assert not [name for name in tar.getnames() if "RECORD" in name or "tests" in name]
@@ -98,6 +100,16 @@ def test_the_archive_is_reproducible_and_its_command_is_isolated(tmp_path: Path)
     command = tmp_path / "tree" / "bin" / "sparkd"
     done = subprocess.run([str(command), "world"], capture_output=True, text=True, check=False, env={"PYTHONPATH": "/nonexistent"})
     assert (done.returncode, done.stdout) == (3, "hello world\n"), done.stderr
+
+
+def test_the_command_asks_for_site_yml_after_a_change_of_python():
+    installed = next(version for version in sparkd_tree.PYTHONS if version != RUNNING)
+    tree = sparkd_tree.pack(Target(installed, "x86_64"), "1", ("missing", "main"), [], sys.executable)
+    with tarfile.open(fileobj=io.BytesIO(tree.content)) as tar:
+        script = tar.extractfile("bin/sparkd").read()
+    done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True)
+    assert done.returncode == 1
+    assert done.stderr == f"sparkd was installed for Python {installed}, but this host now has {RUNNING}. Run site.yml.\n"
 
 
 def test_invalid_wheels_are_rejected(tmp_path: Path) -> None:

@@ -129,6 +129,8 @@ class Uploads:
     def describe(self, cluster: Cluster) -> Json:
         """Return what a client must know before it packs its files."""
         workers = [worker for worker in _workers(cluster) if worker.python]
+        # A drained worker gets no new job, and may have another Python during an operating system upgrade.
+        workers = [worker for worker in workers if not worker.drained] or workers
         older = [worker.host for worker in _workers(cluster) if worker.protocol == "sparkd" and FETCH not in worker.features]
         return {
             "max_job_bytes": self._settings.uploads.max_job_bytes,

@@ -57,6 +57,10 @@ python={shlex.quote(python)}
 if [ -n "${{{VARIABLE}:-}}" ] && [ -x "${VARIABLE}/bin/python3" ]; then python=${VARIABLE}/bin/python3; fi
 # A driver's executors must use the driver's environment, even if they start after a change of packages.
 if [ "${{PYSPARK_PYTHON:-$0}}" = "$0" ]; then export PYSPARK_PYTHON="$python"; fi
+if [ -L "$python" ] && [ ! -e "$python" ]; then
+  echo "$python links to a Python that this host no longer has. Run site.yml." >&2
+  exit 127
+fi
 exec "$python" "$@"
 """
 

@@ -33,6 +33,11 @@ ENTRY = """\
 import sys
 from pathlib import Path
 
+# The packages in lib/ contain native code for one Python version.
+running = "%d.%d" % sys.version_info[:2]
+if running != "{version}":
+    sys.exit("sparkd was installed for Python {version}, but this host now has %s. Run site.yml." % running)
+
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "lib"))
 
 from {module} import {function}  # noqa: E402
@@ -201,7 +206,8 @@ class Tree:
 
 def pack(target: Target, version: str, entry: tuple[str, str], wheels: Iterable[Mapping[str, bytes]], python: str) -> Tree:
     """Return a reproducible archive of the wheels' files. Raises TreeError if two wheels have different content for one path."""
-    files: dict[str, bytes] = {"bin/sparkd": ENTRY.format(python=python, module=entry[0], function=entry[1]).encode()}
+    script = ENTRY.format(python=python, version=target.python, module=entry[0], function=entry[1])
+    files: dict[str, bytes] = {"bin/sparkd": script.encode()}
     for wheel in wheels:
         for name, content in wheel.items():
             if files.setdefault(f"lib/{name}", content) != content:

@@ -10,6 +10,7 @@ import time
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import aiohttp
 import pytest
@@ -345,3 +346,16 @@ def test_a_refresh_deletes_expired_files_and_counts_the_files_of_another_master(
     assert not expired.exists()
     with pytest.raises(store.NoSpace):
         files.make_space(1)
+
+
+@pytest.mark.parametrize(
+    ("drained", "versions"), [("", ["3.11", "3.13"]), ("new", ["3.11"]), ("old", ["3.13"]), ("old new", ["3.11", "3.13"])]
+)
+def test_projects_are_built_for_the_workers_in_service(drained, versions, monkeypatch):
+    workers = [
+        Mock(host=host, python=f"{version} x86_64 2.36", python_version=version, spark_lines=(), drained=host in drained)
+        for host, version in (("old", "3.11"), ("new", "3.13"))
+    ]
+    monkeypatch.setattr(routes, "_workers", lambda _cluster: workers)
+    described = routes.Uploads.describe(Mock(), None)
+    assert [platform.split()[0] for platform in described["pythons"]] == described["python_versions"] == versions
