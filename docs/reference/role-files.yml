@@ -42,6 +42,10 @@ spark:
   - paths: [/etc/spark/worker-capacities.json]
     task: configure.yml
     from: [plugins/module_utils/preflight/auto_size.py:compute]
+  - paths: [/etc/spark/java-opts]
+    note: "Options for all of Spark's JVMs."
+    task: configure.yml
+    from: [plugins/module_utils/install/spark_files.py:_configuration_files]
   - paths: [/etc/spark/workers, /etc/spark/slaves]
     task: configure.yml
     from: [templates/workers.j2]

@@ -8,6 +8,17 @@
   become: true
   any_errors_fatal: true
   tasks:
+    - name: Verify that Spark's accounts have the same ids on all hosts
+      ansible.builtin.command: id spark
+      register: identity
+      changed_when: false
+      failed_when: identity.stdout is not match('uid=377.spark. gid=377.spark. .*,378.spark-submit.')
+
+    - name: Verify that spark can write into a private directory that it has created on another host
+      ansible.builtin.command:
+        argv: [runuser, -u, spark, --, sh, -c, "umask 077; mkdir -p /srv/shared/warehouse/of-spark/{{ inventory_hostname }}"]
+      changed_when: true
+
     - name: Start the jobs, and verify that each user is denied the other's work
       ansible.builtin.include_tasks: ../users/tasks/step.yml
       loop: [bundle_is_private, start, defaults_are_inherited, data_is_delivered, list_targets, files_are_denied, routes_are_denied, queues]

@@ -25,6 +25,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requ
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import in_one_line
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import DISCOVERED, Provisioner
 
+#: The module's options that apply with security_only.
+COMPARED = ("security", "layout", "accounts", "java_home")
+
 
 class ActionModule(ActionBase):  # type: ignore[misc]
     """Run the module ``preflight_host``, or only test the connection."""
@@ -39,6 +42,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         variables = task_vars or {}
         arguments = dict(self._task.args)
         connect_only = arguments.pop("connect_only", False)
+        security_only = arguments.pop("security_only", False)
         required: Mapping[str, Any] = {}
         if arguments.pop("from_inventory", False):
             if "profiles" not in variables.get("__preflight_inventory", {}):
@@ -46,17 +50,16 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             host = self._task.delegate_to or variables["inventory_hostname"]
             required = requirements_of(variables["__preflight_inventory"], host)
             layout = {"layout": {**required["layout"], "host": host}} if "layout" in required else {}
-            if arguments.get("security_only"):
-                arguments, required = {"security": required["security"], **layout}, {}
-            else:
-                arguments = probe_arguments(required) | layout
+            arguments = probe_arguments(required) | layout
         try:
-            if required:
-                variables = self._measure_with_python(required, arguments, variables, result)
-            else:
+            if not required:
                 result |= self._connect() if connect_only else self._measure(arguments, variables)
-            if required.get("external") and "facts" in result:
-                result |= self._check_external_ensemble(required, variables)
+            elif security_only:
+                result |= self._measure_for_comparison(required, arguments, variables)
+            else:
+                variables = self._measure_with_python(required, arguments, variables, result)
+                if required.get("external") and "facts" in result:
+                    result |= self._check_external_ensemble(required, variables)
         except (AnsibleError, ValueError) as error:
             result |= {"unreached": isinstance(error, AnsibleConnectionFailure), "trouble": _one_line(str(error))}
         if self._task.delegate_to:
@@ -68,6 +71,15 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _connect(self) -> dict[str, Any]:
         self._low_level_execute_command("true", sudoable=False)
         return {}
+
+    def _measure_for_comparison(self, required: Mapping[str, Any], arguments: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:
+        """Return what other hosts must match, from a host that this run does not deploy."""
+        result = self._measure({name: value for name, value in arguments.items() if name in COMPARED}, variables)
+        if "facts" in result:
+            host = Provisioner(self, variables, result, check_mode=True, reuse=False)
+            host.pythons = [required["spark_python"]]
+            result["survey"] = host.survey
+        return result
 
     def _measure_with_python(
         self, required: Mapping[str, Any], arguments: dict[str, Any], variables: dict[str, Any], result: dict[str, Any]

@@ -8,19 +8,21 @@ from typing import Any
 
 from ansible.utils.display import Display
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import applications as preflight_applications
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connect as preflight_connect
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
+    accounts,
     connectors,
     foreign,
     launcher,
     layout,
     port_ranges,
     reachability,
+    runtime_versions,
     security,
     security_switch,
     system,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import applications as preflight_applications
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connect as preflight_connect
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults as preflight_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import measured as preflight_measured
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
@@ -29,7 +31,12 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requ
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.layout_hosts import layout_hosts
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import excluded_masters, host_probes, probed_masters
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import (
+    excluded_masters,
+    host_probes,
+    outside_probes,
+    probed_masters,
+)
 
 display = Display()
 
@@ -45,7 +52,7 @@ class ActionModule(DocumentedAction):
         The result's key ``fragile`` lists the hosts whose Apache Spark worker cannot be restarted without killing executors.
         ``switch`` is true if the run must stop the cluster to change its security settings, and ``stops_zookeeper`` if that includes the
         ensemble. ``turns_users_on`` is true if the switch turns separate users on, and ``replaces_ssh_keys`` if it may do so.
-        ``layout`` is the value of cluster_layout.
+        ``layout`` is the value of cluster_layout. ``account_ids`` and ``runtime_versions`` make new hosts match the other hosts.
         """
         result: dict[str, Any] = {}
         probes = host_probes(variables)
@@ -73,6 +80,10 @@ class ActionModule(DocumentedAction):
             # The missing variable also causes other problems, whose advice would mislead.
             if forgotten := security_switch.forgotten(needs, excluded_masters(variables) | probed_masters(variables) | facts):
                 return _report(forgotten, probes)
+            compared = outside_probes(variables) | remaining
+            problems += [*accounts.evaluate(needs, compared), *runtime_versions.evaluate(needs, compared)]
+            result["account_ids"] = accounts.select(needs, compared)
+            result["runtime_versions"] = json.dumps(runtime_versions.adjustments(needs, compared))
             result["layout"], conflicts = _layout(variables, needs, probed)
             problems += conflicts
             switch = security_switch.find(needs, probed_masters(variables) | facts)

@@ -39,8 +39,12 @@ class ActionModule(HostAction):
         python = host.provide("python", wanted)
         host.link("python", python)
         host.install_packages(["tar", "gzip"])
+        if self._task.check_mode and python not in host.survey["pythons"]:
+            # Check mode has installed nothing, so the remaining tasks need a Python that the host already has.
+            python = host.plan("python", wanted).expected
         self.result["ansible_facts"] = {"spark_ha_python": python, DISCOVERED: python}
-        if java_home := runtimes.java_plan(host.survey, wanted).expected:
+        java_home = self.task_vars["ansible_facts"].get("spark_ha_java_home") or runtimes.java_plan(host.survey, wanted).expected
+        if java_home:
             # The `java` role normally sets this fact, but --tags may skip that role. Other roles still need the fact to write JAVA_HOME.
             self.result["ansible_facts"]["spark_ha_java_home"] = java_home
 

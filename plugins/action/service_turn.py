@@ -1,7 +1,7 @@
 """Run the module service_turn, which starts, restarts or stops a systemd unit.
 
 In check mode, also pass the list of files that earlier tasks would have changed. The module uses the list to predict restarts.
-If a step of the role `service` ends the run, add the pending steps to the error.
+Report the reason and the effect of a restart. If a step of the role `service` ends the run, add the pending steps to the error.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from typing import Any
 from ansible.errors import AnsibleConnectionFailure
 from ansible.plugins.action import ActionBase
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import restart_effect
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.plan import pending
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock.watcher import confirm_lock
@@ -30,6 +31,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             result.update(self._execute_module(module_name="service_turn", module_args=arguments, task_vars=task_vars))
         except AnsibleConnectionFailure as error:
             result |= {"unreachable": True, "msg": f"The host is unreachable: {str(error).strip()}"}
+        if result.get("restarted"):
+            result["msg"] = f"{result['reason']}. {restart_effect(arguments['unit'])}".strip()
         if result.pop("service_failed", False) and arguments.get("repair"):
             host = (task_vars or {})["inventory_hostname"]
             result["msg"] += (

@@ -2,9 +2,17 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from ansible.utils.display import Display
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import host_state, secure_accounts, spark_security, web_logins
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
+    account_ids,
+    host_state,
+    secure_accounts,
+    spark_security,
+    web_logins,
+)
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction, StepFailedError
 
 #: sparkd's worker queries systemd as an unprivileged user, which requires dbus.
@@ -23,12 +31,34 @@ class ActionModule(HostAction):
             self._validate_secure_settings()
         self.install_packages(PACKAGES)
         _, output = self.query(host_state.account_query(user, group))
+        steps = host_state.account_steps(output, account, is_ours=None)
+        if "group" in steps:
+            account = replace(account, gid=self._new_id(account_ids.SPARK_GID))
+        if "create" in steps:
+            account = replace(account, uid=self._new_id(account_ids.SPARK_UID))
         if "create" in self.ensure_account(account, output) and not self._task.check_mode:
             # Set the password hash to "*", which disables password logins but still allows ssh keys. Run usermod directly: given "*" as
             # a password, the user module of ansible-core 2.22 would mask every "*" in all later output.
             self.module("ansible.builtin.command", {"argv": ["usermod", "--password", "*", user]})
         if secure:
             self._ensure_secure_accounts()
+
+    def _new_id(self, account: account_ids.AccountId) -> int:
+        """Return the cluster's id for an account that this host lacks, or 0 if the host must allocate an id."""
+        # A user's own playbook may run this role without preflight.
+        selected = self.task_vars.get("__preflight_verdict", {}).get("account_ids")
+        number = int(selected[account.variable] if selected else self.variables[account.variable] or account.default)
+        if not number:
+            return 0
+        _, output = self.query(account_ids.holder_query(account, number))
+        holder = account_ids.holder(output, number)
+        if not holder:
+            return number
+        Display().warning(
+            f"The {account.kind} {self.variables[account.name_variable]} gets another id on {self.variables['inventory_hostname']}, "
+            f"because {holder} has the cluster's id {number} there. If the hosts share a directory, {account_ids.REPAIR}"
+        )
+        return 0
 
     def _validate_secure_settings(self) -> None:
         """Raise ValueError for invalid port ranges or logins. The task that hashes the passwords hides its errors with no_log."""
@@ -54,13 +84,13 @@ class ActionModule(HostAction):
         _, output = self.query(secure_accounts.query(wanted))
         steps = secure_accounts.steps(output, wanted)
         if steps.master_group:
-            self.module("ansible.builtin.group", {"name": wanted.master, "gid": wanted.master_id, "system": True})
+            self.create_group(wanted.master, wanted.master_id)
         if steps.master_user:
             attributes = {"comment": "Apache Spark master", "home": variables["cluster_master_state_dir"], "shell": "/usr/sbin/nologin"}
             identity = {"name": wanted.master, "uid": wanted.master_id, "group": wanted.master}
             self.module("ansible.builtin.user", {**identity, **attributes, "system": True, "create_home": False})
         if steps.submit_group:
-            self.module("ansible.builtin.group", {"name": wanted.submit_group, "system": True})
+            self.create_group(wanted.submit_group, self._new_id(account_ids.SUBMIT_GID))
         unlisted = secure_accounts.unlisted(output, wanted, str(variables["spark_master_user"]))
         # In this order, an interrupted run leaves no member out of the record.
         kept = ""

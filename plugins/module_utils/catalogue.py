@@ -45,6 +45,7 @@ class Service:
     application: bool = False  # The service is a Spark application, so it stops before the security settings change.
     data: Sequence[str] = ()  # The variables that name the service's own data directories.
     conf_files: Mapping[str, str] = field(default_factory=dict)  # The service's files in spark_conf_dir, and what configures each.
+    restart_effect: str = ""  # A sentence about what users notice when the service restarts.
 
     @property
     def unit(self) -> str:
@@ -150,6 +151,7 @@ AUXILIARY = (
         ],
         health=lambda get: {"kind": "port", "port": get("spark_shuffle_port")},
         stop_order=40,
+        restart_effect="Executors retry their reads of shuffle data during a restart.",
     ),
     Service(
         name="history",
@@ -168,6 +170,7 @@ AUXILIARY = (
         ],
         health=_check("port", "spark_history_port"),
         stop_order=20,
+        restart_effect="The history server is unavailable during a restart.",
         conf_files={"history.opts": "spark_history_properties"},
     ),
     Service(
@@ -182,6 +185,7 @@ AUXILIARY = (
         ),
         health=lambda get: {**get("cluster_connect_check"), "kind": "connect"},
         stop_order=10,
+        restart_effect="A restart ends all Connect sessions of this server, with their queries and streams.",
         application=True,
         conf_files=dict.fromkeys(("connect.conf", "connect.env", "connect-tls.cfg"), "the variables of the spark_connect role"),
     ),
@@ -209,6 +213,11 @@ def services_of(groups: Collection[str], get: Get) -> list[Service]:
 def units_of(groups: Collection[str], get: Get) -> list[str]:
     """Return the units that a host runs."""
     return [unit for service in services_of(groups, get) for unit, runs in service.units.items() if runs(get)]
+
+
+def restart_effect(unit: str) -> str:
+    """Return a sentence about what users notice when a unit restarts, or an empty string."""
+    return next((service.restart_effect for service in SERVICES.values() if service.unit == unit), "")
 
 
 def has_launcher(get: Get) -> bool:

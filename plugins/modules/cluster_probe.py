@@ -80,6 +80,10 @@ options:
     description: Python interpreter whose version is reported. If set, the problems that C(host_verify) last found are also reported.
     type: str
     default: ""
+  java_home:
+    description: The JRE whose version is reported. If empty, the check is skipped.
+    type: str
+    default: ""
   spark_home:
     description: The Spark installation whose class data archive is checked. If empty, the check is skipped.
     type: str
@@ -125,10 +129,11 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper im
 from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import missing_disks
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services import standby
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import is_outdated
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import has_replaced_java, is_outdated
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import class_archive
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import last_backup, network_probe, security_probe, suspensions
+from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import text_or_empty
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.rules import RECORD
 
 UNIT_PROPERTIES = ("Id", "LoadState", "ActiveState", "SubState", "UnitFileState", "NRestarts", "Result", "MainPID", "StatusText")
@@ -270,6 +275,13 @@ def python_version(python: str, timeout_s: float) -> str:
     return found[1] if found else ""
 
 
+def java_version(home: str) -> str:
+    """Return the major version of a JRE, or an empty string if it has no readable release file."""
+    release = text_or_empty(os.path.realpath(f"{home}/release"))
+    found = re.search(r'^JAVA_VERSION="(\d+)', release, re.MULTILINE)
+    return found[1] if found else ""
+
+
 def verification_problems(record: str) -> list[str]:
     """Return the problems that the last verification of this host found."""
     try:
@@ -297,6 +309,7 @@ def main() -> None:
             "secure": {"type": "bool", "default": False},
             "protected_ports": {"type": "dict", "default": {}},
             "python": {"type": "str", "default": ""},
+            "java_home": {"type": "str", "default": ""},
             "spark_home": {"type": "str", "default": ""},
             "timeout_s": {"type": "float", "default": 2.0},
         },
@@ -321,9 +334,11 @@ def main() -> None:
         connect = pool.submit(ask_connect, want["connect"], timeout_s) if want["connect"] else None
         exposed = pool.submit(security_probe.exposed, address, want["protected_ports"], timeout_s)
         others = [pool.submit(ask_zookeeper, host, port, timeout_s) for host, port in external]
+        active_units = [name for name, unit in units.result().items() if unit["active"] == "active"]
         probe = {
             "address": address,
             "python": python_version(want["python"], timeout_s) if want["python"] else "",
+            "java": java_version(want["java_home"]) if want["java_home"] else "",
             "verification": verification_problems(RECORD) if want["python"] else [],
             "missing_disks": sorted(set(missing_disks().values())) if want["worker_port"] else [],
             "stale_archive": bool(want["spark_home"]) and class_archive.is_stale(want["spark_home"]),
@@ -342,7 +357,8 @@ def main() -> None:
             "switching": os.path.lexists(security_probe.SWITCH_MARKER),
             "unrotated": security_probe.unrotated(time.time()),
             "shared_secrets": security_probe.unrotated(time.time(), security_probe.SHARED_SECRETS_FILE),
-            "outdated": [name for name, unit in units.result().items() if unit["active"] == "active" and is_outdated(name)],
+            "outdated": [name for name in active_units if is_outdated(name)],
+            "replaced_java": [name for name in active_units if has_replaced_java(name)],
             "event_log": ask_event_log(want["event_log_mark"], want["spark_defaults"], timeout_s) if want["event_log_mark"] else None,
         }
     module.exit_json(changed=False, probe=probe)

@@ -31,6 +31,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settin
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import users
 from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
+    accounts_probe,
     foreign_probe,
     launcher_probe,
     layout_probe,
@@ -61,7 +62,9 @@ options:
     type: bool
     default: false
   security_only:
-    description: With O(from_inventory), take only O(security) and O(layout) from the inventory validation. Handled by the action plugin.
+    description: >-
+      With O(from_inventory), read only what other hosts must match: the security settings, the layout, the account ids, and the versions
+      of Python and Java. Handled by the action plugin.
     type: bool
     default: false
   ports:
@@ -123,6 +126,10 @@ options:
     default: {}
   security:
     description: The files that contain the deployed security settings.
+    type: dict
+    default: {}
+  accounts:
+    description: The users and groups whose ids are read.
     type: dict
     default: {}
   launcher:
@@ -416,6 +423,7 @@ def main() -> None:
             "foreign": {"type": "dict", "default": {}},
             "storage": {"type": "dict", "default": {}},
             "security": {"type": "dict", "default": {}},
+            "accounts": {"type": "dict", "default": {}},
             "launcher": {"type": "dict", "default": {}},
             "layout": {"type": "dict", "default": {}},
             "master_page": {"type": "str", "default": ""},
@@ -445,6 +453,7 @@ def main() -> None:
         "foreign": foreign_probe.probe(wanted["foreign"]),
         "storage": paths_probe.probe(wanted["storage"]),
         "security": security_probe.probe(wanted["security"]),
+        "accounts": accounts_probe.probe(wanted["accounts"]),
         "launcher": launcher_probe.probe(wanted["launcher"], daemons),
         "layout": layout_probe.probe(wanted["layout"]),
         "master": master(wanted["master_page"]) if wanted["master_page"] and "spark-master.service" in daemons else {},

@@ -142,9 +142,11 @@ class HostAction(ActionBase):  # type: ignore[misc]
         surveyed = self.task_vars.get("__preflight_host", {}).get("facts", {}).get("foreign")
         steps = host_state.account_steps(output, account, f"user:{account.user}" in surveyed["accounts"] if surveyed else None)
         if "group" in steps:
-            self.module("ansible.builtin.group", {"name": account.group, "system": True})
+            self.create_group(account.group, account.gid)
         if "create" in steps or "correct" in steps:
-            attributes = {"group": account.group, "comment": account.comment, "home": account.home, "shell": account.shell}
+            attributes: dict[str, Any] = {"group": account.group, "comment": account.comment, "home": account.home, "shell": account.shell}
+            if "create" in steps and account.uid:
+                attributes["uid"] = account.uid
             self.module("ansible.builtin.user", {"name": account.user, "system": True, "create_home": create_home, **attributes})
         if "join" in steps and join:
             self.result["changed"] = True
@@ -152,6 +154,13 @@ class HostAction(ActionBase):  # type: ignore[misc]
                 # Use gpasswd, because Ansible's user module cannot modify an account from a directory service such as LDAP.
                 self.module("ansible.builtin.command", {"argv": ["gpasswd", "--add", account.user, account.group]})
         return steps
+
+    def create_group(self, name: str, gid: int) -> None:
+        """Create a system group that does not exist. If `gid` is 0, the host allocates an id."""
+        arguments: dict[str, Any] = {"name": name, "system": True}
+        if gid:
+            arguments["gid"] = gid
+        self.module("ansible.builtin.group", arguments)
 
     def install_packages(self, names: Sequence[str], cache_valid_time: int = APT_CACHE_VALID_S) -> None:
         """Install the missing packages, given by their Debian names, with the host's package manager."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import shlex
 from collections.abc import Mapping, Sequence
@@ -10,6 +11,7 @@ from typing import Any
 
 from ansible import constants
 from ansible.errors import AnsibleError
+from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts, platforms, runtimes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import survey as surveys
@@ -20,6 +22,10 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey
 CACHE_VALID_S = 86400
 #: The fact in which Ansible stores the result of its interpreter discovery. ansible_python_interpreter takes precedence over it.
 DISCOVERED = "discovered_interpreter_python"
+
+
+class UnknownPackageError(ValueError):
+    """None of the host's repositories has a package."""
 
 
 def upload_directory(action: Any) -> str:
@@ -107,7 +113,8 @@ class Provisioner:
                     "Resolve the conflict manually, and run the playbook again."
                 )
             if code:
-                raise ValueError(f"{manager} could not install {', '.join(missing)}: {_tail(output)}. Check the host's repositories.")
+                error = UnknownPackageError if platforms.is_unknown_package(output) else ValueError
+                raise error(f"{manager} could not install {', '.join(missing)}: {_tail(output)}. Check the host's repositories.")
         self._changed(f"{'would install' if self._check_mode else 'installed'} {', '.join(missing)}")
 
     def upgrade_packages(self) -> None:
@@ -127,15 +134,14 @@ class Provisioner:
 
     def plan(self, kind: str, wanted: Request) -> Plan:
         """Return the plan for finding or installing a runtime on the host. `kind` is "python" or "java"."""
-        return (
-            runtimes.python_plan(self.survey, wanted, self.interpreter()) if kind == "python" else runtimes.java_plan(self.survey, wanted)
-        )
+        return runtimes.plan_for(kind, self.survey, wanted, self.interpreter())
 
     def provide(self, kind: str, wanted: Request, cache_valid_s: int = CACHE_VALID_S) -> str:
         """Find or install "python" or "java", and return the interpreter or JAVA_HOME. Check mode returns the expected path."""
-        if not self.plan(kind, wanted).found:
+        preferred = runtimes.with_version(wanted, kind, self._selected_version(kind))
+        if not self.plan(kind, preferred).found:
             self.refresh()
-        plan = self.plan(kind, wanted)
+        plan = self.plan(kind, preferred)
         if plan.found:
             return plan.found
         problem, fix = (runtimes.python_problem if kind == "python" else runtimes.java_problem)(self.survey, wanted)
@@ -144,21 +150,40 @@ class Provisioner:
         if self._check_mode:
             self._changed(f"would install {plan.source}")
             return plan.expected
+        if plan.packages:
+            try:
+                return self._install_runtime(kind, preferred, wanted, cache_valid_s)
+            except ValueError as error:
+                if not plan.archive:
+                    raise ValueError(f"{error} Alternatively, {fix}") from None
+                Display().warning(f"{self._task_vars.get('inventory_hostname')} uses {kind}_archive instead of a package. {error}")
+        return self._unpack(kind, wanted, plan)
+
+    def _selected_version(self, kind: str) -> str:
+        """Return the version that preflight has selected so that this host matches the other hosts, or an empty string."""
+        selected = self._task_vars.get("__preflight_verdict", {}).get("runtime_versions")
+        if not selected:
+            return ""
+        return str(json.loads(selected)[kind].get(self._task_vars["inventory_hostname"], ""))
+
+    def _install_runtime(self, kind: str, preferred: Request, wanted: Request, cache_valid_s: int) -> str:
+        """Install the first package that exists, and return the runtime's path.
+
+        An older point release of a distribution may lack the preferred package. Any other error may be temporary, and must not
+        select another version, because the host would keep that version.
+        """
         failures = []
-        # Try each candidate package in order, then the archive. An older point release of the distribution may lack the preferred
-        # package, and a host without a package mirror cannot install any package.
-        for package in plan.packages:
+        for package in dict.fromkeys([*self.plan(kind, preferred).packages, *self.plan(kind, wanted).packages]):
             try:
                 self.install_packages([package.name], cache_valid_s)
-            except ValueError as error:
+            except UnknownPackageError as error:
                 failures.append(str(error))
-                continue
-            if found := self.plan(kind, wanted).found:
-                return found
-            failures.append(f"The package {package.name} is installed, but {package.path} is not usable.")
-        if not plan.archive:
-            raise ValueError(f"{' '.join(failures)} Alternatively, {fix}")
-        return self._unpack(kind, wanted, plan)
+            else:
+                failures.append(f"The package {package.name} is installed, but {package.path} is not usable.")
+            path = self.plan(kind, preferred).found or self.plan(kind, wanted).found
+            if path:
+                return path
+        raise ValueError(" ".join(failures))
 
     def link(self, kind: str, target: str) -> None:
         """Point the symlink `python3` or `java` in `self.root` to `target`. `kind` is "python" or "java"."""
@@ -188,7 +213,9 @@ class Provisioner:
         finally:
             self._action._remove_tmp_path(directory)
         self._survey = None
-        if not code and self.plan(kind, wanted).found:
+        # With the link on the archive, the plan ignores the host's other installations.
+        linked = {**self.survey, f"{kind}_link": plan.archive}
+        if not code and runtimes.plan_for(kind, linked, wanted).found:
             self._changed(f"unpacked {source.name} into {plan.directory}")
             return plan.archive
         if code:

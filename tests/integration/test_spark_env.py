@@ -41,6 +41,7 @@ CASES: dict[str, dict[str, Any]] = {
     },
     "shuffle": {"spark_shuffle_service": True, "spark_shuffle_port": 7400, "spark_defaults": {"spark.z": 1}},
     "packages": {"spark_python_packages": ["pandas<3", "pyarrow"]},
+    "options": {"spark_conf_files": {"java-opts": "-Down=1\n"}, "spark_defaults": {"spark.hadoop.fs.s3a.secret.key": "hidden"}},
     "archive": {"spark_class_archive": True},
     "patient": {"spark_defaults": {"spark.network.timeout": "600s"}},
     "written": {
@@ -608,3 +609,11 @@ def test_a_master_and_a_worker_get_their_own_keys_from_the_same_files(rendered: 
     )
     assert master.rest.token_key and master.web.users_file and not master.rest.allowed
     assert master.spark_auth == worker.spark_auth and (master.spark_auth.secret, master.spark_auth.cipher) == ("hidden-" + AWKWARD, "gcm")
+
+
+def test_all_users_jvms_get_the_launch_mechanism_before_the_inventorys_options(rendered):
+    mechanism = "-Djdk.lang.Process.launchMechanism=VFORK"
+    assert json.loads((rendered / "zookeeper.json").read_text())["/etc/spark/java-opts"]["content"].split() == [mechanism]
+    entries = json.loads((rendered / "options.json").read_text())
+    for path in ("/etc/spark/java-opts", "/etc/spark/without-secrets/java-opts"):
+        assert entries[path]["content"].split() == [mechanism, "-Down=1"]

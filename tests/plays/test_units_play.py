@@ -197,6 +197,13 @@ def test_spark_units_follow_the_paths(rendered: dict[str, dict[str, Any]], daemo
     assert "mountpoint -q /mnt/shared " in setting(units["master"], "ExecStartPre")
 
 
+@pytest.mark.parametrize(("daemons", "jvm_daemons"), [("sparkd", []), ("apache", ["master", "worker"])])
+def test_only_jvm_services_restart_after_a_java_update(rendered, daemons, jvm_daemons):
+    java = "'/home/hadoop/My Java/jdk17/bin/java'"
+    watching = {name for name in (*UNITS, "zookeeper") if java in setting(rendered[daemons].get(name, ""), "ExecStartPre")}
+    assert watching == {"zookeeper", "shuffle", "history", "connect", *jvm_daemons}
+
+
 def test_systemd_accepts_the_units(rendered: dict[str, dict[str, Any]], tmp_path: Path) -> None:
     if not shutil.which("systemd-analyze"):
         pytest.skip("systemd-analyze is not installed")

@@ -77,3 +77,18 @@ def test_a_unit_is_outdated_if_a_file_that_it_names_has_changed(tmp_path: Path, 
     assert not unit.is_outdated("a.service") and not unit.is_outdated("b.service")
     settings.write_text("new")
     assert unit.is_outdated("a.service")
+
+
+def test_an_updated_or_removed_java_is_reported_apart_from_the_configuration(tmp_path, monkeypatch):
+    program = tmp_path / "java-17.0.1"
+    program.write_text("old")
+    java = tmp_path / "bin/java"
+    java.parent.mkdir()
+    java.symlink_to(program)
+    files = {"/run/a/started-with": f"{unit.digest(str(java))}  {java}\n", "/etc/systemd/system/a.service": f"sha256sum {java}"}
+    monkeypatch.setattr(unit, "text_or_empty", lambda path: files.get(path, ""))
+    assert not unit.has_replaced_java("a.service")
+    program.write_text("new")
+    assert unit.has_replaced_java("a.service") and not unit.is_outdated("a.service")
+    program.unlink()
+    assert unit.has_replaced_java("a.service")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import io
+import json
 import os
 import subprocess
 import sys
@@ -13,10 +14,11 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.filter.java_versions import packaged_java_home
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import platforms, runtimes, survey
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths_probe, system
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths_probe, runtime_versions, system
 from ansible_collections.spark_ha.standalone.plugins.modules.ssh_user_key import key_type
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner
 
@@ -149,9 +151,61 @@ def test_an_interpreter_in_a_private_directory_is_a_warning(tmp_path: Path) -> N
     assert problem.warning and "not accessible to other users" in problem.problem
 
 
-def test_mixed_python_versions_are_a_warning() -> None:
-    (problem,) = problems(host("debian 12", "3.11"), host("rocky 9", "3.9"))
-    assert problem.warning and "3.11 on h0, 3.12 on h1" in problem.problem
+def cluster(*surveys):
+    """Return the requirements and the probes of the hosts h0, h1 and so on."""
+    probes = {f"h{number}": {"survey": found} for number, found in enumerate(surveys)}
+    return dict.fromkeys(probes, need()), probes
+
+
+def test_new_hosts_get_the_versions_that_all_hosts_can_use():
+    hosts = cluster(host("debian 12", "3.11"), host("rocky 9", "3.9"), host("rocky 9", "3.9"))
+    assert runtime_versions.adjustments(*hosts) == {"python": {"h1": "3.11", "h2": "3.11"}, "java": {"h1": "17", "h2": "17"}}
+    assert list(runtime_versions.evaluate(*hosts)) == []
+
+
+def test_a_preinstalled_java_does_not_separate_equal_hosts():
+    hosts = cluster(host("debian 13", "3.13"), host("debian 13", "3.13", javas={DEBIAN_25: "25"}), host("debian 12", "3.11"))
+    assert runtime_versions.adjustments(*hosts) == {"python": {}, "java": {"h1": "21"}}
+    python, java = runtime_versions.evaluate(*hosts)
+    assert python.warning and "3.11 on h2, 3.13 on h0 and h1" in python.problem
+    assert java.warning and "17 on h2, 21 on h0 and h1" in java.problem
+
+
+def test_equal_hosts_keep_their_preferred_or_installed_versions():
+    for found in (host("rocky 9", "3.9"), host("debian 13", "3.13", javas={DEBIAN_25: "25"})):
+        assert runtime_versions.adjustments(*cluster(found, found)) == {"python": {}, "java": {}}
+
+
+def test_deployed_hosts_keep_their_versions_and_new_hosts_follow_them():
+    with_25 = host("debian 13", "3.13", javas={DEBIAN_25: "25"}, java_link=DEBIAN_25)
+    with_21 = host("debian 13", "3.13", javas={DEBIAN_21: "21"}, java_link=DEBIAN_21)
+    new = host("debian 13", "3.13")
+    hosts = cluster(with_25, with_25, with_21, new, new)
+    assert runtime_versions.adjustments(*hosts)["java"] == {"h3": "25", "h4": "25"}
+    assert [problem.variable for problem in runtime_versions.evaluate(*hosts)] == ["java_version"]
+
+
+def test_a_host_of_a_release_without_links_keeps_its_java():
+    needs, probes = cluster(host("debian 12", "3.11"), host("ubuntu 24.04", "3.12", javas={DEBIAN_21: "21"}))
+    probes["h1"]["facts"] = {"layout": {"has_spark": True}}
+    assert runtime_versions.adjustments(needs, probes)["java"] == {}
+
+
+def test_new_hosts_follow_another_hosts_java_home():
+    needs, probes = cluster(host("debian 13", "3.13"), host("debian 13", "3.13"))
+    needs["h0"] = need() | {"java_home": "/opt/jdk"}
+    probes["h0"]["facts"] = {"java": "25.0.1", "layout": {"has_spark": False}}
+    assert runtime_versions.adjustments(needs, probes)["java"] == {"h1": "25"}
+
+
+def test_a_jre_is_used_through_a_path_that_survives_updates():
+    versioned = "/usr/lib/jvm/java-21-openjdk-21.0.5.0.11-2.el9.x86_64"
+    found = host("rocky 9", javas={versioned: "21", "/usr/lib/jvm/jre-21-openjdk": "21"})
+    assert runtimes.java_plan(found, wanted()).found == "/usr/lib/jvm/jre-21-openjdk"
+    assert problems(found) == []
+    assert problems(found, required=need() | {"java_home": "/usr/lib/jvm/java-1.21.0-openjdk-amd64"}) == []
+    (problem,) = problems(found, required=need() | {"java_home": versioned})
+    assert (problem.variable, problem.warning) == ("java_home", True)
 
 
 def test_only_untested_platforms_get_a_note() -> None:
@@ -274,11 +328,13 @@ def test_an_archive_is_unpacked_linked_and_removed(tmp_path: Path, member: str) 
 class OldRocky(Provisioner):  # type: ignore[misc]
     """A host whose repository offers only python3.11."""
 
-    def __init__(self, check_mode: bool = False) -> None:
+    def __init__(self, check_mode: bool = False, selected_python: str = "") -> None:
+        self.error = "No match for argument in https://user:secret@mirror.example.com/"
         self.state = host("rocky 9", "3.9", programs=["dnf", "tar"])
         self.result: dict[str, Any] = {}
         self.installs: list[str] = []
-        super().__init__(SimpleNamespace(), {}, self.result, check_mode)
+        verdict = {"runtime_versions": json.dumps({"python": {"rocky": selected_python}, "java": {}})}
+        super().__init__(SimpleNamespace(), {"inventory_hostname": "rocky", "__preflight_verdict": verdict}, self.result, check_mode)
 
     @property
     def survey(self) -> dict[str, Any]:
@@ -292,7 +348,7 @@ class OldRocky(Provisioner):  # type: ignore[misc]
             return 1, "package is not installed"
         self.installs.append(command.partition(" install ")[2])
         if self.installs[-1] != "python3.11":
-            return 1, "No match in https://user:secret@mirror.example.com/"
+            return 1, self.error
         self.state["pythons"]["/usr/bin/python3.11"] = ["3.11", ""]
         return 0, ""
 
@@ -301,6 +357,51 @@ def test_the_next_package_is_tried_and_nothing_is_installed_twice() -> None:
     rocky = OldRocky()
     assert [rocky.provide("python", wanted()) for _ in range(2)] == ["/usr/bin/python3.11"] * 2
     assert rocky.installs == ["python3.12", "python3.11"]
+
+
+def test_a_temporary_error_selects_no_other_version():
+    rocky = OldRocky()
+    rocky.error = "Error: Failed to download metadata for repo 'appstream'"
+    with pytest.raises(ValueError, match="Failed to download metadata"):
+        rocky.provide("python", wanted())
+    assert rocky.installs == ["python3.12"]
+
+
+def test_the_archive_replaces_a_failed_package_and_the_error_is_printed(monkeypatch):
+    warnings = []
+    monkeypatch.setattr(Display(), "warning", warnings.append)
+    monkeypatch.setattr(OldRocky, "_unpack", lambda _self, _kind, _wanted, plan: plan.archive)
+    rocky = OldRocky()
+    rocky.error = "Error: Failed to download metadata for repo 'appstream'"
+    assert rocky.provide("python", wanted(**PYTHON_ARCHIVE)) == UNPACKED
+    assert rocky.installs == ["python3.12"] and rocky.error in warnings[0]
+
+
+@pytest.mark.parametrize(("selected", "installed"), [("3.11", "3.12"), ("3.12", "3.11")])
+def test_the_clusters_version_replaces_an_installed_one_if_its_package_exists(selected, installed):
+    rocky = OldRocky(selected_python=selected)
+    rocky.state["pythons"][f"/usr/bin/python{installed}"] = [installed, ""]
+    assert rocky.provide("python", wanted()) == "/usr/bin/python3.11"
+    assert rocky.installs == [f"python{selected}"]
+
+
+@pytest.mark.parametrize(
+    ("output", "is_unknown"),
+    [
+        ("E: Unable to locate package p3.9\r\nE: Couldn't find any package by glob 'p3.9'\r\n", True),
+        ("E: Package 'p' has no installation candidate\n", True),
+        ("No match for argument: p\nError: Unable to find a match: p\n", True),
+        ("No provider of 'p' found.\n", True),
+        ("E: Could not get lock /var/lib/apt/lists/lock\nE: Unable to locate package p\n", False),
+        ("W: Failed to fetch http://mirror.example.com/InRelease\nE: Unable to locate package p\n", False),
+        ("E: Unable to locate package p\nE: You don't have enough free space\n", False),
+        ("Error: Failed to download metadata for repo 'a'\nIgnoring repositories: a\nNo match for argument: p\n", False),
+        ("Warning: Skipping repository 'a' because of the above error.\nNo provider of 'p' found.\n", False),
+        ("Could not get lock", False),
+    ],
+)
+def test_a_package_is_unknown_only_if_all_repositories_were_read(output, is_unknown):
+    assert platforms.is_unknown_package(output) is is_unknown
 
 
 def test_check_mode_installs_nothing() -> None:

@@ -164,3 +164,27 @@ def test_both_services_must_be_able_to_write_to_the_warehouse(host: Host) -> Non
     host.write("a file", "")
     host.request = replace(host.request, connect_unit="c.service", warehouse=f"{host.root}/a file/tables")
     assert [problem.partition(" cannot write")[0] for problem in host.verify()["problems"]] == ["The worker", "The Connect server"]
+
+
+@pytest.mark.parametrize(
+    ("mode", "parent_mode", "has_marker", "finding"),
+    [
+        (0o3770, 0o755, True, "tables has the uid 995, the gid 995 and the mode 3770, but spark has the uid 994"),
+        (0o755, 0o755, True, "tables has the uid 995, the gid 995 and the mode 0755"),
+        (0o3777, 0o750, True, "mount has the uid 995, the gid 995 and the mode 0750"),
+        (0o3770, 0o755, False, "is not shared with b"),
+    ],
+)
+def test_wrong_ownership_is_not_reported_as_a_missing_mount(other_users, public_directory, mode, parent_mode, has_marker, finding):
+    warehouse = public_directory / "mount/tables"
+    warehouse.mkdir(parents=True)
+    if has_marker:
+        (warehouse / ".spark-ha-shared-b").touch()
+    for directory, directory_mode in ((warehouse, mode), (warehouse.parent, parent_mode)):
+        os.chown(directory, 995, 995)
+        directory.chmod(directory_mode)
+    request = probe.Request("spark", "", str(public_directory), worker_unit="w.service", warehouse=str(warehouse), warehouse_peer="b")
+    verification = probe.Verification(request)
+    assert not verification._check_warehouse(probe.Account("spark", 994, 994, (), "/"))
+    (problem,) = verification.found.problems
+    assert finding in problem

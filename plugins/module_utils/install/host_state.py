@@ -9,13 +9,15 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class Account:
-    """The attributes of a service account that this project creates."""
+    """The attributes of a service account that this project creates. With the id 0, the host allocates an id."""
 
     user: str
     group: str
     comment: str
     home: str
     shell: str
+    uid: int = 0
+    gid: int = 0
 
 
 def package_query(names: Sequence[str]) -> str:

@@ -145,7 +145,8 @@ def install_command(manager: str, names: Sequence[str], cache_valid_s: int) -> s
     # dnf and zypper fail on a conflict, but they remove a package that a new package obsoletes. Neither has an option like --no-remove.
     if manager == "dnf":
         protected = "--setopt=protected_packages=\"$(rpm --query --all --queryformat='%{NAME},')\""
-        return f"{_ENVIRONMENT}dnf -q -y --setopt=install_weak_deps=False {protected} install {packages}"
+        # Without -q, dnf reports the repositories that it has skipped, which `is_unknown_package` needs.
+        return f"{_ENVIRONMENT}dnf -y --setopt=install_weak_deps=False {protected} install {packages}"
     if manager == "zypper":
         install = "zypper --quiet --non-interactive install --no-recommends"
         guard = f'plan=$({install} --dry-run {packages}); case $plan in *REMOVED:*) echo "$plan"; exit 1 ;; esac'
@@ -167,6 +168,34 @@ _CONFLICTS = (
 def conflicts(output: str) -> list[str]:
     """Return the installed packages that a failed `install_command` would have had to remove."""
     return sorted({name for pattern in _CONFLICTS for names in re.findall(pattern, output) for name in names.replace(",", " ").split()})
+
+
+_UNKNOWN_PACKAGE = (
+    "Unable to locate package",  # apt-get
+    "has no installation candidate",  # apt-get
+    "Couldn't find any package by",  # apt-get, for a name with a dot
+    "No match for argument",  # dnf
+    "Unable to find a match",  # dnf
+    "No provider of",  # zypper
+)
+_UNREAD_REPOSITORY = (
+    "Failed to fetch",  # apt-get
+    "Failed to download metadata",  # dnf
+    "Skipping repository",  # zypper
+)
+
+
+def is_unknown_package(output: str) -> bool:
+    """Return whether a failed `install_command` has read all repositories, and none of them has the package."""
+
+    def reports_unknown_package(text: str) -> bool:
+        return any(message in text for message in _UNKNOWN_PACKAGE)
+
+    if any(message in output for message in _UNREAD_REPOSITORY):
+        return False
+    # apt-get runs up to three times. The first run may lack the package only because its lists are old.
+    apt_errors = [line for line in output.splitlines() if line.startswith("E: ")]
+    return reports_unknown_package(output) and all(map(reports_unknown_package, apt_errors))
 
 
 def upgrade_command(manager: str) -> str:

@@ -17,6 +17,12 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values 
 #: The oldest Python that runs this collection's modules.
 MIN_MODULE_PYTHON = (3, 11)
 
+#: What goes wrong if hosts have different versions of a runtime.
+MIXED_VERSION_EFFECTS = {
+    "python": "PySpark fails if a driver and its executors use different minor versions.",
+    "java": "A jar that is compiled for the newer Java fails on the other hosts.",
+}
+
 Request = Mapping[str, Any]
 
 
@@ -59,6 +65,23 @@ def request(get: Callable[[str], Any], lines: Mapping[str, Mapping[str, Any]], r
         "java": [str(major) for major in sorted(set.intersection(*supported) if supported else ()) if java_version in (0, major)],
         **{f"{kind}_checksum": str(get(f"{kind}_archive_checksum") or "") if get(f"{kind}_archive") else "" for kind in ("python", "java")},
     }
+
+
+def with_version(wanted: Request, kind: str, version: str) -> Request:
+    """Return requirements that accept only one version of "python" or "java". An empty version changes nothing."""
+    return {**wanted, kind: [version]} if version else wanted
+
+
+def plan_for(kind: str, survey: Survey, wanted: Request, interpreter: str = "") -> Plan:
+    """Return the plan for "python" or "java"."""
+    return python_plan(survey, wanted, interpreter) if kind == "python" else java_plan(survey, wanted)
+
+
+def planned_version(kind: str, survey: Survey, plan: Plan) -> str:
+    """Return the version that a plan provides, or an empty string if the version is unknown before the installation."""
+    if not plan.found:
+        return plan.packages[0].version if plan.packages else ""
+    return str(survey["pythons"][plan.found][0] if kind == "python" else survey["javas"][plan.found])
 
 
 def python_plan(survey: Survey, wanted: Request, interpreter: str = "") -> Plan:
@@ -123,7 +146,8 @@ def python_problem(survey: Survey, wanted: Request) -> tuple[str, str]:
     versions = either(wanted["python"])
     return (
         f"The host needs Python {versions}, but {', '.join(present) or 'it has no Python 3'}, and {_no_package(survey)}.",
-        f"set python_archive and python_archive_checksum, or install Python {versions} in /usr/bin or /usr/local/bin.",
+        f"set python_archive and python_archive_checksum, install Python {versions} in /usr/bin or /usr/local/bin, "
+        "or change python_version.",
     )
 
 

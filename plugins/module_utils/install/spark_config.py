@@ -29,6 +29,12 @@ Variables = Mapping[str, Any]
 
 WAREHOUSE_KEY = "spark.sql.warehouse.dir"
 
+#: Spark's launcher and sparkd pass the options in this file of the configuration directory to each JVM, before a job's own options.
+JAVA_OPTS_FILE = "java-opts"
+#: By default, a JVM starts processes through lib/jspawnhelper, which rejects the running JVM after a Java update. VFORK needs no helper.
+#: Java 25 deprecates VFORK in favor of FORK, but FORK copies the heap's page tables, and Hadoop runs chmod for each local file.
+JAVA_OPTS = "-Djdk.lang.Process.launchMechanism=VFORK\n"
+
 JWS_FILTER = "org.apache.spark.ui.JWSFilter"
 #: spark-env.sh normally sets a variable only if it is not set yet. The variables matched here are already set in every login session or
 #: service, so spark-env.sh assigns the inventory's value to them unconditionally.

@@ -23,7 +23,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import heap, java_argument_file, java_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret, is_secret
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_config import Variables
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_config import JAVA_OPTS, JAVA_OPTS_FILE, Variables
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_extras import MANIFEST, PUBLIC_DIR, ConfFile, HostState
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_security import has_separate_users, is_secure
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.web_logins import created_account
@@ -329,7 +329,7 @@ def _daemon_files(variables: Variables, render: Render) -> list[Entry]:
 def _configuration_files(
     variables: Variables, render: Render, event_logs_reachable: bool, state: HostState, conf_files: Sequence[ConfFile]
 ) -> list[Entry]:
-    """Return spark-defaults.conf, the files of spark_conf_files, and copies without secrets for users outside the Spark group."""
+    """Return spark-defaults.conf, java-opts, the files of spark_conf_files, and copies without secrets for other users."""
     conf_dir, group = variables["spark_conf_dir"], _secrets_group(variables)
     secret_files = [file for file in conf_files if file.secret or (file.secret is None and isinstance(file.content, Secret))]
     application_defaults = spark_config.application_defaults(variables, event_logs_reachable, state.machine)
@@ -349,14 +349,19 @@ def _configuration_files(
             copies[file.name] = spark_secrets.empty_file(file.name)
         elif file.secret is None and (copy := spark_secrets.file_without_secrets(file.name, file.content)) != file.content:
             copies[file.name] = copy
+    # The options from spark_conf_files come last, so they take precedence.
+    users_options = contents.get(JAVA_OPTS_FILE, "")
+    contents[JAVA_OPTS_FILE] = JAVA_OPTS + users_options
+    public_options = JAVA_OPTS + copies.get(JAVA_OPTS_FILE, users_options)
     entries = [_file(f"{conf_dir}/{name}", content, group, secret=name in copies) for name, content in contents.items()]
 
     portable_file = _portable_file(variables, render, application_defaults)
     public_dir, names = f"{conf_dir}/{PUBLIC_DIR}", "".join(f"{file.name}\n" for file in conf_files)
     if copies:
-        # Users without access to secrets get `public_dir` as SPARK_CONF_DIR. Spark reads spark-defaults.conf only from that directory,
-        # so copy the file even if it has no secrets.
+        # Users without access to secrets get `public_dir` as SPARK_CONF_DIR. Spark reads these two files only from that directory,
+        # so copy them even if they have no secrets.
         copies.setdefault("spark-defaults.conf", defaults)
+        copies[JAVA_OPTS_FILE] = public_options
         if "content" in portable_file:  # With this file, `sparkd submit` recognizes the directory's values as the cluster's defaults.
             copies[PORTABLE_FILE] = portable_file["content"]
         entries.append({"path": public_dir, "state": "directory"})
@@ -369,7 +374,7 @@ def _configuration_files(
         _file(f"{conf_dir}/{MANIFEST}", names, group) if names else _absent(f"{conf_dir}/{MANIFEST}"),
         *entries,
         portable_file,
-        *_connector_files(variables, render, properties, "spark-defaults.conf" in copies),
+        *_connector_files(variables, render, properties, "spark-defaults.conf" in copies, public_options),
     ]
 
 
@@ -381,16 +386,19 @@ def _portable_file(variables: Variables, render: Render, defaults: dict[str, str
     return {"path": path, "content": render("portable-defaults.conf.j2", properties=portable(defaults))}
 
 
-def _connector_files(variables: Variables, render: Render, properties: dict[str, str], secret: bool) -> Iterator[Entry]:
-    """Yield each Spark version's list of connectors, and its own spark-defaults.conf if spark_version has other connectors."""
+def _connector_files(variables: Variables, render: Render, properties: dict[str, str], secret: bool, java_opts: str) -> Iterator[Entry]:
+    """Yield each Spark version's list of connectors, and its own configuration files if spark_version has other connectors."""
     for version, home in spark_extras.version_dirs(variables).items():
         installed, path = connectors.of_version(variables, version), f"{home}/{spark_extras.JAR_DIR}/spark-defaults.conf"
         if variables.get("spark_connectors"):
             yield {"path": posixpath.dirname(path), "state": "directory"}
         yield _optional(f"{home}/{INSTALLED}", "".join(f"{entry}\n" for entry in installed))
+        java_opts_path = f"{home}/{spark_extras.JAR_DIR}/{JAVA_OPTS_FILE}"
         if installed == connectors.of_version(variables):
             yield _absent(path)
+            yield _absent(java_opts_path)
         else:
+            yield {"path": java_opts_path, "content": java_opts}
             yield _file(
                 path, render("spark-defaults.conf.j2", properties=configured(properties, installed)), _secrets_group(variables), secret
             )

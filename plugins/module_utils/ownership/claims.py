@@ -47,6 +47,8 @@ def spark(get: Get, units: Collection[str], scala_line: str = "") -> dict[str, A
     root, conf, scala_root = _path(get("spark_install_root")), _path(get("spark_conf_dir")), posixpath.dirname(_path(get("scala_home")))
     versions = [f"{root}/spark-{version}" for version in (get("spark_version"), *(get("spark_extra_versions") or ()))]
     scala = f"{scala_root}/scala-{get('scala_version') or scala_line + '.*[0-9]'}" if get("scala_source") == "archive" else ""
+    # site.yml always writes java-opts, and appends the content from spark_conf_files.
+    extra_files = dict.fromkeys(["java-opts", *_file_names(get("spark_conf_files"))])
     claims = [
         *_units(units),
         *_of(get, "installation", "spark_install_root"),
@@ -56,7 +58,7 @@ def spark(get: Get, units: Collection[str], scala_line: str = "") -> dict[str, A
         *_of(get, "link", "spark_home", "scala_home"),
         *_of(get, "configuration", "spark_conf_dir"),
         *(_claim("file", f"{conf}/{name}", "spark_conf_dir") for name in SPARK_FILES if conf),
-        *(_claim("extra file", f"{conf}/{name}", "spark_conf_files") for name in _file_names(get("spark_conf_files")) if conf),
+        *(_claim("extra file", f"{conf}/{name}", "spark_conf_files") for name in extra_files if conf),
         *_of(get, "data", "spark_state_dir", "spark_work_dir", "spark_local_dir", "spark_log_dir"),
         *_of(get, "data", *(name for service in SPARK_SERVICES if service.unit in units for name in service.data)),
         *_of(get, "recovery", "spark_recovery_directory"),

@@ -116,7 +116,9 @@ def _conflict(conflict: Mapping[str, Any], ports: list[str], has_consent: bool) 
     problem += f" The service listens on port {name_list(ports)}." if ports else ""
     if kind == "unit" and conflict["component"] == "zookeeper":
         keep = "set zookeeper_external to use this ZooKeeper, choose other hosts for the group zookeeper"
-    elif variable and variable != "spark_conf_files":
+    elif variable == "spark_conf_files":
+        keep = f"copy the content that you need into spark_conf_files and {keep}"
+    elif variable:
         keep = f"set {variable} to another path, {keep}"
     subject = (variable or f"foreign {kind}", conflict["path"])
     if conflict["obstacle"]:

@@ -9,6 +9,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
+    accounts,
     auto_size,
     connectors,
     foreign,
@@ -37,6 +38,7 @@ _PASSED_THROUGH = (
     "master_page",
     "security",
     "launcher",
+    "accounts",
 )
 
 
@@ -127,6 +129,8 @@ def _profile(inventory: Inventory, host: str) -> dict[str, Any]:
         "extra_versions": [str(version) for version in get("spark_extra_versions") or []] if spark else [],
         "connect": host in inventory.members("spark_connect"),
         "s3_event_logs": connectors.unsupported(inventory, host, "spark_history_dir") if host in inventory.members("spark_history") else "",
+        "accounts": accounts.request(inventory, host),
+        "shared_directories": accounts.shared_directories(inventory, host),
         "foreign": foreign.request(inventory, host),
         "security": security_switch.request(inventory, host),
         "launcher": launcher.request(inventory, host),

@@ -13,8 +13,8 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import addresses as preflight_addresses
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
+    accounts,
     auto_size,
     connectors,
     inheritance,
@@ -26,6 +26,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
     security_settings,
     single_sign_on,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import addresses as preflight_addresses
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connect as preflight_connect
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults as preflight_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import history as preflight_history
@@ -98,6 +99,7 @@ def check(inventory: Inventory) -> list[Problem]:
         *preflight_lines.check(inventory),
         *preflight_paths.check(inventory),
         *preflight_sources.check(inventory),
+        *accounts.check(inventory),
         *security.check(inventory),
         *single_sign_on.check(inventory),
         *insecure,

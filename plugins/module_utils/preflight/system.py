@@ -25,6 +25,8 @@ PYSPARK_PYTHONS = {
     "4.2": ("3.10", ""),
     "4.3": ("3.11", ""),
 }
+#: Matches a packaged JRE's directory such as /usr/lib/jvm/java-21-openjdk-21.0.5.0.11-2.el9.x86_64.
+_VERSIONED_JAVA_HOME = re.compile(r"/usr/(lib/jvm|lib64/jvm|java)/[^/]*-\d\d\.0\.\d")
 
 Need = Mapping[str, Any]
 
@@ -33,19 +35,8 @@ def evaluate(needs: Mapping[str, Need], probes: Mapping[str, Mapping[str, Any]],
     """Return the problems of all hosts that were inspected. ``addresses`` is ignored, and remains for existing callers."""
     surveyed = {host: probe for host, probe in probes.items() if "survey" in probe and needs.get(host)}
     found: list[Problem] = []
-    pythons: dict[str, list[str]] = {}
     for host, probe in surveyed.items():
-        need, survey = needs[host], probe["survey"]
-        found += check_host(host, need, survey, probe.get("interpreter", ""))
-        if version := pyspark_python(need, survey, probe.get("interpreter", "")):
-            pythons.setdefault(version, []).append(host)
-    if len(pythons) > 1:
-        versions = ", ".join(f"{version} on {name_list(hosts)}" for version, hosts in sorted(pythons.items()))
-        problem = f"PySpark's Python differs between hosts: {versions}. Drivers and executors must use the same version."
-        fix = "finish the OS upgrade, or set python_version to one version for all hosts."
-        found.append(
-            Problem(tuple(host for hosts in pythons.values() for host in hosts), "spark_python", "mixed", problem, fix, warning=True)
-        )
+        found += check_host(host, needs[host], probe["survey"], probe.get("interpreter", ""))
     return _merged([*found, *_unused_archives(needs, surveyed)])
 
 
@@ -54,6 +45,7 @@ def check_host(host: str, need: Need, survey: Survey, interpreter: str) -> list[
     return [
         *_basics(host, survey),
         *_runtimes(host, need, survey, interpreter),
+        *_versioned_java_home(host, need, survey),
         *_packages(host, need, survey),
         *_pyspark(host, need, survey, interpreter),
         *_selinux(host, need, survey),
@@ -101,7 +93,7 @@ def pyspark_python(need: Need, survey: Survey, interpreter: str) -> str:
     if need["spark_python"] != PYTHON_LINK:
         return str(survey["pythons"].get(need["spark_python"], [""])[0])
     plan = runtimes.python_plan(survey, need["runtimes"], interpreter)
-    return str(survey["pythons"][plan.found][0] if plan.found else plan.packages[0].version if plan.packages else "")
+    return str(runtimes.planned_version("python", survey, plan))
 
 
 def _basics(host: str, survey: Survey) -> Iterator[Problem]:
@@ -130,6 +122,15 @@ def _runtimes(host: str, need: Need, survey: Survey, interpreter: str) -> Iterat
         problem = f"This interpreter is {defect}, so tasks that run as spark_user or as the masters' user may fail with Permission denied."
         fix = "remove ansible_python_interpreter, or set it to a Python that all users can run."
         yield Problem((host,), "ansible_python_interpreter", interpreter, problem, fix, warning=True)
+
+
+def _versioned_java_home(host: str, need: Need, survey: Survey) -> Iterator[Problem]:
+    """Warn about a JAVA_HOME that the next package update removes."""
+    home = need["java_home"] or runtimes.java_plan(survey, need["runtimes"]).found
+    if _VERSIONED_JAVA_HOME.match(home):
+        problem = "This path contains Java's patch version. If a package update removes the directory, no new job or service can start."
+        fix = "set java_home to a symlink that the package maintains, such as /usr/lib/jvm/jre-21-openjdk."
+        yield Problem((host,), "java_home", home, problem, fix, warning=True)
 
 
 def _packages(host: str, need: Need, survey: Survey) -> Iterator[Problem]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import os
 import re
 import shutil
 import socket
@@ -28,6 +29,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_
     Unit,
     daemon_kind,
     forecast_reason,
+    is_java,
     named_in_unit,
     parse_show,
     parse_stamp,
@@ -87,19 +89,41 @@ class Health:
 
 def digest(path: str) -> str | None:
     """Return the SHA-256 of a file, or None if the file cannot be read."""
+    # The owner of a JRE already controls the services, so that user's symlinks are trusted.
+    file = os.path.realpath(path) if is_java(path) else path
     try:
-        return hashlib.sha256(read_bytes(Path(path), WATCHED_LIMIT)).hexdigest()
+        return hashlib.sha256(read_bytes(Path(file), WATCHED_LIMIT)).hexdigest()
     except OSError:
         return None
 
 
-def is_outdated(unit: str) -> bool:
-    """Return whether a file has changed since one of this project's units started. Files that this user cannot read are skipped."""
+def changed_files(unit: str) -> list[str]:
+    """Return the files that have changed or disappeared since one of this project's units started. Unreadable files are skipped."""
     try:
         stamp = parse_stamp(text_or_empty(f"/run/{unit.removesuffix('.service')}/started-with"))
     except ValueError:
-        return False
-    return any(digest(path) not in (None, old) for path, old in named_in_unit(stamp, text_or_empty(f"{UNIT_DIRECTORY}/{unit}")).items())
+        return []
+    watched = named_in_unit(stamp, text_or_empty(f"{UNIT_DIRECTORY}/{unit}"))
+    return [path for path, old in watched.items() if digest(path) not in (None, old) or _is_missing(path)]
+
+
+def _is_missing(path: str) -> bool:
+    """Return whether a path is known not to exist. A path in a directory that this user cannot enter may exist."""
+    try:
+        Path(path).stat()
+    except OSError as error:
+        return isinstance(error, FileNotFoundError)
+    return False
+
+
+def is_outdated(unit: str) -> bool:
+    """Return whether a configuration file has changed since one of this project's units started."""
+    return any(not is_java(path) for path in changed_files(unit))
+
+
+def has_replaced_java(unit: str) -> bool:
+    """Return whether Java has been updated or removed since one of this project's units started."""
+    return any(is_java(path) for path in changed_files(unit))
 
 
 def zookeeper_health(endpoint: str) -> Health:

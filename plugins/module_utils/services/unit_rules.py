@@ -126,6 +126,11 @@ def named_in_unit(stamp: Mapping[str, str], unit_text: str) -> dict[str, str]:
     return {path: digest for path, digest in stamp.items() if path.translate(unquoted) in text}
 
 
+def is_java(path: str) -> bool:
+    """Return whether a path of a checksum file is the service's Java, and not a configuration file."""
+    return path.endswith("/bin/java")
+
+
 def stale_reason(unit: Unit, stamp: Mapping[str, str] | None, now: Mapping[str, str | None]) -> str:
     """Return why a running unit's configuration is out of date, or an empty string if it is current.
 

@@ -15,8 +15,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import AUXILIARY, SERVICE_GROUPS, Service
+from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import AUXILIARY, SERVICE_GROUPS, Service, restart_effect
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import as_variables
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.runtimes import MIXED_VERSION_EFFECTS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import last_backup, network, security, suspensions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import forget_host_key
 
@@ -157,7 +158,8 @@ def judge(cluster: Cluster, inventory: Sequence[Host], now_s: float = 0.0) -> di
     _check_network(inventory, listed, found)
     _check_enabled(hosts, found)
     _check_verification(hosts, found)
-    _check_pythons(hosts, found)
+    _check_versions(probes, found)
+    _check_replaced_java(probes, found)
     _check_forgotten(cluster, hosts, found)
     _check_unfinished(probes, found)
     found.warnings += last_backup.warnings(probes.values(), now_s)
@@ -249,10 +251,7 @@ def _check_unfinished(probes: Mapping[str, Mapping[str, Any]], found: _Findings)
         )
     if disks := [f"{point} on {name}" for name, probe in probes.items() for point in probe.get("missing_disks", ())]:
         found.warnings.append(f"these disks are not mounted: {_some(disks)}. Mount them, and run ansible-playbook site.yml")
-    outdated: dict[str, list[str]] = {}
-    for name, probe in probes.items():
-        for unit in probe.get("outdated", ()):
-            outdated.setdefault(unit, []).append(name)
+    outdated = _hosts_by_unit(probes, "outdated")
     if outdated:
         listing = "; ".join(f"{unit} on {_some(names)}" for unit, names in outdated.items())
         found.warnings.append(f"restarts are pending, because the configuration has changed: {listing}. Run ansible-playbook site.yml")
@@ -671,21 +670,42 @@ def _check_verification(hosts: Sequence[Host], found: _Findings) -> None:
             found.problem("verification_failed", host.name, f"the last verification of {host.name} failed", fix)
 
 
-def _check_pythons(hosts: Sequence[Host], found: _Findings) -> None:
-    """Warn if hosts have different minor versions of Python.
+def _check_versions(probes: Mapping[str, Mapping[str, Any]], found: _Findings) -> None:
+    """Warn if hosts have different versions of Python or Java.
 
     This does not make the cluster unhealthy, because operating systems are upgraded host by host.
     """
-    versions: dict[str, list[str]] = {}
-    for host in hosts:
-        if version := (host.probe or {}).get("python"):
-            versions.setdefault(version, []).append(host.name)
-    if len(versions) > 1:
-        listing = "; ".join(f"{version} on {_some(names)}" for version, names in sorted(versions.items()))
-        found.warnings.append(
-            f"the hosts have different Python versions ({listing}). PySpark fails if a driver and its executors use different minor "
-            "versions. Set python_version, or finish the operating system upgrade"
+    for runtime, effect in MIXED_VERSION_EFFECTS.items():
+        versions: dict[str, list[str]] = {}
+        for name, probe in probes.items():
+            if probe.get(runtime):
+                versions.setdefault(probe[runtime], []).append(name)
+        if len(versions) > 1:
+            listing = "; ".join(f"{version} on {_some(names)}" for version, names in sorted(versions.items()))
+            found.warnings.append(
+                f"the hosts have different {runtime.capitalize()} versions ({listing}). {effect} "
+                f"Set {runtime}_version, or finish the operating system upgrade"
+            )
+
+
+def _check_replaced_java(probes: Mapping[str, Mapping[str, Any]], found: _Findings) -> None:
+    """Warn about each service that started before its Java was updated."""
+    for unit, names in _hosts_by_unit(probes, "replaced_java").items():
+        sentences = (
+            f"{unit} on {_some(names)} still runs a Java that has been replaced.",
+            restart_effect(unit),
+            "To restart the service, run ansible-playbook site.yml",
         )
+        found.warnings.append(" ".join(filter(None, sentences)))
+
+
+def _hosts_by_unit(probes: Mapping[str, Mapping[str, Any]], key: str) -> dict[str, list[str]]:
+    """Return the hosts whose probe lists each unit under `key`."""
+    hosts: dict[str, list[str]] = {}
+    for name, probe in probes.items():
+        for unit in probe.get(key, ()):
+            hosts.setdefault(unit, []).append(name)
+    return hosts
 
 
 def _some(names: Sequence[str]) -> str:

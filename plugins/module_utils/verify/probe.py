@@ -18,6 +18,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.account_ids import REPAIR
 from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import missing_disks
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import excerpt
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.journal import known_secrets
@@ -260,18 +261,48 @@ class Verification:
         )
 
     def _check_warehouse(self, spark: Account) -> bool:
-        """Return whether the warehouse has another host's marker file. Without a worker or a Connect server, a failure is a warning."""
-        request, peer = self.request, self.request.warehouse_peer
-        marker = f"{request.warehouse}/.spark-ha-shared-{peer}"
-        if not peer or not self._execute(spark, ["test", "-e", marker], {})[1]:
+        """Return whether the warehouse is shared and open to spark_user. Without a worker or a Connect server, a failure is a warning."""
+        request = self.request
+        has_service = bool(request.worker_unit or request.connect_unit)
+        problem = self._missing_mount(spark) or self._wrong_ownership(spark, must_write=has_service)
+        if not problem:
             return True
         self.complete = False
-        (self.found.problems if request.worker_unit or request.connect_unit else self.found.warnings).append(
-            f"{request.warehouse} (spark_warehouse_dir) is not shared with {peer}: {spark.name} cannot find {marker}. Tables that this "
+        (self.found.problems if has_service else self.found.warnings).append(problem)
+        return False
+
+    def _missing_mount(self, spark: Account) -> str:
+        """Return a message if the warehouse lacks another host's marker, or an empty string."""
+        warehouse = self.request.warehouse
+        peer = self.request.warehouse_peer
+        if not peer:
+            return ""
+        marker = f"{warehouse}/.spark-ha-shared-{peer}"
+        # Root cannot search for the marker, because NFS may map root to an unprivileged user.
+        _, info = _nearest_visible(warehouse)
+        owner = Account(str(info.st_uid), info.st_uid, info.st_gid, (), "/")
+        if any(not self._execute(user, ["test", "-e", marker], {})[1] for user in (spark, owner)):
+            return ""
+        return (
+            f"{warehouse} (spark_warehouse_dir) is not shared with {peer}: {spark.name} cannot find {marker}. Tables that this "
             f"host writes would be incomplete. Mount the same directory on both hosts, allow {spark.name} to write to it, and run "
             "site.yml for both hosts."
         )
-        return False
+
+    def _wrong_ownership(self, spark: Account, must_write: bool) -> str:
+        """Return a message if the owner and the mode of the warehouse or of a parent exclude spark_user, or an empty string."""
+        warehouse = self.request.warehouse
+        script = 'cd "$1" || exit' + (WRITE if must_write else "")
+        _, error = self._execute(spark, ["bash", "-c", script, "bash", warehouse], {})
+        if not error.endswith("Permission denied"):
+            return ""
+        closed_parents = [parent for parent in Path(warehouse).parents if self._execute(spark, ["test", "-x", str(parent)], {})[1]]
+        directory, info = _nearest_visible(closed_parents[-1] if closed_parents else warehouse)
+        return (
+            f"{warehouse} (spark_warehouse_dir) has the wrong ownership: {directory} has the uid {info.st_uid}, the gid {info.st_gid} and "
+            f"the mode {stat.S_IMODE(info.st_mode):04o}, but {spark.name} has the uid {spark.uid} and the gid {spark.gid} on this host. "
+            f"If {spark.name} has these ids on all hosts, correct the owner with chown. Otherwise, {REPAIR}"
+        )
 
     def _check_tables(self, spark: Account) -> bool:
         """Return whether a separate user's jobs can create tables. A warehouse that is older than the users does not allow that."""
@@ -346,6 +377,14 @@ def main_pid(unit: str) -> int:
         return int(done.stdout)
     except (OSError, ValueError, subprocess.SubprocessError):
         return 0
+
+
+def _nearest_visible(path: Path | str) -> tuple[Path, os.stat_result]:
+    """Return a path, or else its nearest parent that exists and is accessible, with its status."""
+    try:
+        return Path(path), Path(path).stat()
+    except OSError:
+        return _nearest_visible(Path(path).parent)
 
 
 def _private_parent(paths: Sequence[str]) -> str:

@@ -8,6 +8,7 @@ zookeeper_tls: "{{ cluster_option.cluster_secure }}" # Connect to ZooKeeper with
 spark_master_user: spark-master # User that runs the masters of a secure cluster. Its group has the same name.
 spark_master_uid: 477 # User id and group id of spark_master_user. It must be the same on all masters.
 spark_submit_group: spark-submit # Unix group whose members may submit applications to a secure cluster. spark_user is always a member.
+spark_submit_gid: 0 # Group id with which spark_submit_group is created.
 spark_submit_users: [] # Existing accounts to add to spark_submit_group.
 spark_web_users: {} # Logins of a secure cluster, by name.
 # Give each submitter and operator in spark_web_users a Spark secret and a Unix account of their own (secure clusters only).
@@ -64,6 +65,8 @@ cluster_address: "{{ inventory_hostname }}" # Name or address by which the other
 cluster_ip: "" # IPv4 address that cluster_address resolves to.
 spark_user: spark # Unprivileged user that runs Spark and has passwordless ssh between the hosts.
 spark_group: spark # Group of spark_user.
+spark_uid: 0 # User id with which spark_user is created.
+spark_gid: 0 # Group id with which spark_group is created.
 spark_install_root: /opt/spark # Directory that holds the installed Spark versions and the symlink `current`.
 spark_home: "{{ spark_install_root }}/current" # Symlink to the active Spark version. Sets SPARK_HOME.
 spark_conf_dir: /etc/spark # Spark's configuration directory. It is kept across upgrades. Sets SPARK_CONF_DIR.
@@ -108,7 +111,7 @@ java_home: "" # JAVA_HOME of an existing JRE on the hosts. If empty, a JRE is fo
 java_version: 0 # Major Java version.
 java_archive: "" # Tar archive of a JRE or JDK, such as Eclipse Temurin, as a path on the controller or a URL.
 java_archive_checksum: "" # Checksum of java_archive, as sha256:... or sha512:.... Required if java_archive is set.
-python_version: "" # Minor version of the hosts' Python, from 3.11 to 3.14. If empty, any of these versions is used.
+python_version: "" # Minor version of the hosts' Python, from 3.11 to 3.14.
 python_archive: "" # Tar archive of a relocatable Python, such as python-build-standalone, as a path on the controller or a URL.
 python_archive_checksum: "" # Checksum of python_archive, as sha256:... or sha512:.... Required if python_archive is set.
 scala_home: /opt/scala/current # Symlink to the active Scala version. The role scala creates it. Sets SCALA_HOME.

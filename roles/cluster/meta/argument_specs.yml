@@ -31,6 +31,12 @@ argument_specs:
       spark_submit_group:
         description: Unix group whose members may submit applications to a secure cluster. spark_user is always a member.
         default: spark-submit
+      spark_submit_gid:
+        description: >-
+          Group id with which spark_submit_group is created. With 0, a new host gets the id of the other hosts, and a new cluster gets 378.
+          An existing group keeps its id.
+        type: int
+        default: 0
       spark_submit_users:
         description: >-
           Existing accounts to add to spark_submit_group. A host that lacks an account skips it. With spark_separate_users, the members act
@@ -282,6 +288,18 @@ argument_specs:
       spark_group:
         description: Group of spark_user.
         default: spark
+      spark_uid:
+        description: >-
+          User id with which spark_user is created. With 0, a new host gets the id of the other hosts, and a new cluster gets 377.
+          An existing user keeps its id.
+        type: int
+        default: 0
+      spark_gid:
+        description: >-
+          Group id with which spark_group is created. With 0, a new host gets the id of the other hosts, and a new cluster gets 377.
+          An existing group keeps its id.
+        type: int
+        default: 0
       spark_install_root:
         description: Directory that holds the installed Spark versions and the symlink `current`.
         type: path
@@ -449,8 +467,8 @@ argument_specs:
         default: ""
       java_version:
         description: >-
-          Major Java version. 25 requires Spark 4.2 or later. With 0, a host keeps an installed JRE that Spark supports, and otherwise gets
-          the first of 21, 17 and 25 that Spark supports and the OS distribution offers.
+          Major Java version. 25 requires Spark 4.2 or later. With 0, a deployed host keeps its version, and a new host gets the supported
+          version that most hosts can use.
         type: int
         choices: [0, 17, 21, 25]
         default: 0
@@ -465,7 +483,9 @@ argument_specs:
         type: str
         default: ""
       python_version:
-        description: Minor version of the hosts' Python, from 3.11 to 3.14. If empty, any of these versions is used.
+        description: >-
+          Minor version of the hosts' Python, from 3.11 to 3.14. If empty, a deployed host keeps its Python, and a new host gets the version
+          that most hosts can use.
         type: raw
         default: ""
       python_archive:

@@ -10,13 +10,19 @@
   check_mode: false
   tags: [always]
 
-# New hosts alone do not show whether the cluster is secure.
-- name: Read the security settings of the masters that --limit excludes
+# New hosts alone do not show whether the cluster is secure, or which account ids and versions it has.
+- name: Read the settings of masters and workers outside this run
   preflight_host:
     from_inventory: true
     security_only: true
   delegate_to: "{{ item }}"
-  loop: "{{ groups['spark_masters'] | reject('in', ansible_play_hosts_all) if ansible_limit is defined else [] }}"
+  loop: "{{ _preflight_excluded_masters + _preflight_existing_workers[:2] }}"
+  vars:
+    _preflight_excluded_masters: "{{ groups['spark_masters'] | reject('in', ansible_play_hosts_all) if ansible_limit is defined else [] }}"
+    # add_workers.yml probes the masters itself. Two workers are a sample, so that its time does not grow with the cluster.
+    _preflight_existing_workers: >-
+      {{ groups['spark_workers'] | reject('in', groups['add_workers_new'] + groups['spark_masters'])
+         if 'add_workers_new' in groups else [] }}
   register: __preflight_excluded
   run_once: true
   become: true

@@ -1,10 +1,19 @@
 ---
-# Only the named host ever creates its marker file, so another host that finds the file shares the directory. A host that cannot create
-# its marker fails the next task, which reports the reason.
-- name: Create this host's marker file in the warehouse
+# Only the named host ever creates its marker, so another host that finds the marker shares the directory. If spark_user may not write
+# there, the directory's owner creates the marker, so that the next task can distinguish wrong ownership from a missing mount.
+# That owner uses mkdir, which follows no symlink.
+- name: Create this host's marker in the warehouse
   become: true
   ansible.builtin.command:
-    argv: [runuser, -u, "{{ spark_user }}", --, touch, "{{ cluster_warehouse_path }}/.spark-ha-shared-{{ inventory_hostname }}"]
+    argv:
+      - /bin/sh
+      - -c
+      - runuser -u "$1" -- touch "$2/$3" || setpriv --reuid="$(stat -L -c %u "$2")" mkdir "$2/$3"
+      - sh
+      - "{{ spark_user }}"
+      - "{{ cluster_warehouse_path }}"
+      - .spark-ha-shared-{{ inventory_hostname }}
+    expand_argument_vars: false
   changed_when: false
   failed_when: false
   when: cluster_warehouse_path | length > 0 and inventory_hostname in cluster_warehouse_hosts[:2] and not ansible_check_mode

@@ -67,6 +67,7 @@ _zookeeper_always_watched:
   - "{{ zookeeper_conf_dir }}/zoo.cfg"
   - "{{ zookeeper_conf_dir }}/{{ _zookeeper_kind.logging }}"
   - "{{ zookeeper_data_dir }}/myid"
+  - "{{ cluster_java_home }}/bin/java"
   - "{{ _zookeeper_package.classpath.split(':') | first if zookeeper_source == 'package' else _zookeeper_directory ~ '/.artifact.sha256' }}"
 _zookeeper_stamp: /run/zookeeper/started-with
 _zookeeper_health:

@@ -1,0 +1,49 @@
+"""Read the ids of Spark's accounts on a host, and find the network file systems on which these ids matter."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TypedDict
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import security_probe
+
+#: These file systems store numeric owners for several hosts.
+NETWORK_FILE_SYSTEMS = ("nfs", "nfs4", "ceph", "fuse.ceph-fuse", "fuse.glusterfs", "lustre", "gpfs", "beegfs")
+
+
+class WantedAccount(TypedDict):
+    """A "user" or a "group". `id` is 0 unless the inventory sets it."""
+
+    kind: str
+    name: str
+    id: int
+
+
+class AccountFacts(TypedDict):
+    """A host's accounts. The keys of both mappings are variables such as spark_uid."""
+
+    ids: dict[str, int]  # The ids of the accounts that exist.
+    holders: dict[str, str]  # The other accounts that have a configured id.
+    network_mounts: list[str]
+
+
+def probe(wanted: dict[str, WantedAccount], mount_table: Path = Path("/proc/mounts")) -> AccountFacts:
+    """Return the facts about the wanted accounts."""
+    facts = AccountFacts(ids={}, holders={}, network_mounts=_writable_network_mounts(mount_table))
+    for variable, account in wanted.items():
+        for name, number in security_probe.accounts(account["name"], account["id"])[account["kind"]].items():
+            if name == account["name"]:
+                facts["ids"][variable] = number
+            elif account["id"]:
+                facts["holders"][variable] = name
+    return facts
+
+
+def _writable_network_mounts(mount_table: Path) -> list[str]:
+    mounts = []
+    for line in procfs.read(mount_table, -1).splitlines():
+        _source, path, kind, options = line.decode(errors="replace").split(" ")[:4]
+        if kind in NETWORK_FILE_SYSTEMS and "rw" in options.split(","):
+            mounts.append(path)
+    return mounts

@@ -1,0 +1,101 @@
+"""Select one Python and one Java version for all Spark hosts where the hosts allow it, and report differences. No I/O."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import runtimes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list
+
+#: Each host's requirements, or each host's result of preflight_host.
+ByHost = Mapping[str, Mapping[str, Any]]
+#: Each runtime, and the variable that the warning about mixed versions names.
+RUNTIMES = {"python": "spark_python", "java": "java_version"}
+
+
+@dataclass(frozen=True)
+class Candidates:
+    """The versions of a runtime that one host can use.
+
+    `default` is the version that the host would get on its own, and is empty if unknown. A deployed host has no `alternatives`.
+    """
+
+    default: str
+    alternatives: frozenset[str] = frozenset()
+
+    @property
+    def versions(self) -> frozenset[str]:
+        """The default and the alternatives."""
+        return self.alternatives | {self.default}
+
+
+def select(hosts: Mapping[str, Candidates]) -> dict[str, str]:
+    """Return for each host its version that most hosts can use. Ties go to the most frequent default, and then to the oldest version."""
+    possible = Counter(version for candidates in hosts.values() for version in candidates.versions)
+    defaults = Counter(candidates.default for candidates in hosts.values())
+
+    def rank(version: str) -> tuple[int, int, tuple[int, ...]]:
+        return -possible[version], -defaults[version], runtimes.version_tuple(version)
+
+    return {host: min(candidates.versions, key=rank) for host, candidates in hosts.items()}
+
+
+def adjustments(needs: ByHost, probes: ByHost) -> dict[str, dict[str, str]]:
+    """Return for "python" and "java" the version of each new host that would get another version on its own."""
+    adjusted = {}
+    for kind in RUNTIMES:
+        hosts = _candidates_by_host(kind, needs, probes)
+        adjusted[kind] = {host: version for host, version in select(hosts).items() if version != hosts[host].default}
+    return adjusted
+
+
+def evaluate(needs: ByHost, probes: ByHost) -> Iterator[Problem]:
+    """Warn about each runtime whose version will differ between the hosts."""
+    for kind, variable in RUNTIMES.items():
+        selected = select(_candidates_by_host(kind, needs, probes))
+        hosts_by_version: dict[str, list[str]] = {}
+        for host, version in selected.items():
+            hosts_by_version.setdefault(version, []).append(host)
+        if len(hosts_by_version) > 1:
+            listing = ", ".join(f"{version} on {name_list(hosts)}" for version, hosts in sorted(hosts_by_version.items()))
+            problem = f"{kind.capitalize()} differs between hosts: {listing}. {runtimes.MIXED_VERSION_EFFECTS[kind]}"
+            fix = (
+                f"finish the operating system upgrade, or set {kind}_version to one version for all hosts. "
+                f"Hosts without a package of that version need {kind}_archive."
+            )
+            yield Problem(tuple(selected), variable, "mixed", problem, fix, warning=True)
+
+
+def _candidates_by_host(kind: str, needs: ByHost, probes: ByHost) -> dict[str, Candidates]:
+    """Return the candidates of the Spark hosts whose version is known."""
+    hosts = {}
+    for host, probe in probes.items():
+        if "survey" in probe and needs.get(host) and needs[host]["spark_version"]:
+            hosts[host] = _candidates(kind, needs[host], probe)
+    return {host: candidates for host, candidates in hosts.items() if candidates.default}
+
+
+def _candidates(kind: str, need: Mapping[str, Any], probe: Mapping[str, Any]) -> Candidates:
+    survey = probe["survey"]
+    facts = probe.get("facts")  # A host without Python has no facts.
+    if kind == "python" and need["spark_python"] != PYTHON_LINK:
+        version, _defect = survey["pythons"].get(need["spark_python"], ("", ""))
+        return Candidates(version)
+    if kind == "java" and need["java_home"]:
+        major = facts["java"].partition(".")[0] if facts else ""
+        return Candidates(major if major.isdigit() else "")
+
+    def plan(version: str = "") -> runtimes.Plan:
+        return runtimes.plan_for(kind, survey, runtimes.with_version(need["runtimes"], kind, version), probe.get("interpreter", ""))
+
+    default = runtimes.planned_version(kind, survey, plan())
+    # The first releases created no links.
+    is_deployed = survey[f"{kind}_link"] or (facts and facts["layout"]["has_spark"])
+    if is_deployed and plan().found:
+        return Candidates(default)
+    available = [version for version in need["runtimes"][kind] if runtimes.planned_version(kind, survey, plan(version)) == version]
+    return Candidates(default, frozenset(available))
