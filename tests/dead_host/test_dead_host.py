@@ -1,21 +1,16 @@
 """The recipes of docs/streams.md on the example inventory, when the host of the leader and of both drivers loses power for good."""
 
 import json
-import os
 import re
-import shutil
 import subprocess
-import sys
 import time
 from pathlib import Path
-from urllib.parse import urlparse
 
 import pytest
-
-from sparkd.client import rest
+from example_lab import bundle_client, bundle_shell, committed_rows, copy_example, run, until
 
 pytestmark = pytest.mark.timeout(3600)
-ROOT, PROJECT = Path(__file__).parents[2], Path(__file__).with_name("project")
+PROJECT = Path(__file__).with_name("project")
 NETWORK = "192.168.91"
 HOSTS = {"spark-a": f"{NETWORK}.11", "spark-b": f"{NETWORK}.12", "spark-c": f"{NETWORK}.13"}
 VICTIM, SURVIVORS = "spark-a", ("spark-b", "spark-c")
@@ -26,33 +21,9 @@ STREAM = ["--supervise", "--exclusive", "orders", "--replace", "--grace-period",
 STREAM += ["--conf", "spark.dynamicAllocation.enabled=false"]
 
 
-def run(*command, cwd=ROOT):
-    done = subprocess.run(list(map(str, command)), cwd=cwd, capture_output=True, text=True)
-    assert done.returncode == 0, done.stdout[-6000:] + done.stderr[-6000:]
-    return done.stdout
-
-
-def until(condition, what):
-    for _ in range(1200):
-        if found := condition():
-            return found
-        time.sleep(0.5)
-    pytest.fail(f"timed out while waiting for {what}")
-
-
 def write_inventory(directory):
     """Copy the example, and change only what the lab and the recipes need."""
-    inventory = shutil.copytree(ROOT / "inventory/example", directory / "inventory")
-    hosts = inventory / "hosts.yml"
-    hosts.write_text(hosts.read_text().replace("192.0.2.", f"{NETWORK}."))
-    keys = directory / ".lab/dead-host"
     variables = {
-        "lab_name": keys.name,
-        "lab_subnet": f"{NETWORK}.0/24",
-        "lab_volumes": [f"{keys}/shared:/srv/shared"],
-        "ansible_ssh_private_key_file": f"{keys}/id_ed25519",
-        "ansible_ssh_common_args": f"-o UserKnownHostsFile={keys}/known_hosts",
-        "cluster_address": "{{ ansible_host | default(inventory_hostname) }}",
         "spark_separate_users": True,
         "spark_web_users": {"ada": {"role": "submitter", "queues": ["default", "streams"]}},
         "spark_queues": {"streams": {"guarantee": 60}, "default": {"guarantee": 40, "preemptible": True}},
@@ -62,8 +33,7 @@ def write_inventory(directory):
         "spark_class_archive": False,
         "spark_python_packages": [],
     }
-    (inventory / "group_vars/all/test.json").write_text(json.dumps(variables))
-    return inventory
+    return copy_example(directory, "dead-host", NETWORK, variables)
 
 
 class Lab:
@@ -71,9 +41,8 @@ class Lab:
         run("ansible-playbook", "-i", inventory, "site.yml")
         run("ansible-playbook", "-i", inventory, "playbooks/client.yml", "-e", f"client_name=ada client_dir={directory}/ada")
         self.shared = directory / ".lab/dead-host/shared"
-        self.shell = ["bash", "-c", f'. {directory}/ada/env.sh && exec "$@"', "bash"]
-        environ = run(*self.shell, sys.executable, "-c", "import json, os; print(json.dumps(dict(os.environ)))")
-        self.client = rest.connect("", json.loads(environ))
+        self.shell = bundle_shell(directory / "ada/env.sh")
+        self.client = bundle_client(directory / "ada/env.sh")
 
     def submit_command(self, options, program, name, *arguments):
         """Create a job's shared directory, and return the command that submits the job."""
@@ -95,15 +64,8 @@ class Lab:
         paths = (self.shared / name / "rows").glob("part-*")
         return sorted(json.loads(line)["value"] for path in paths for line in path.read_text().splitlines())
 
-    def stream_files(self):
-        """Return the files that the stream has committed, oldest first."""
-        output, names = self.shared / "orders/rows", set()
-        for log in output.glob("_spark_metadata/[0-9]*"):
-            names |= {Path(urlparse(json.loads(line)["path"]).path).name for line in log.read_text().splitlines()[1:]}
-        return sorted((output / name for name in names), key=os.path.getmtime)
-
     def stream_rows(self):
-        return [json.loads(line) for path in self.stream_files() for line in path.read_text().splitlines()]
+        return committed_rows(self.shared / "orders/rows")
 
     def print_pause(self, title, began, driver_id, name, last_steps):
         """Print the seconds of each step from an event until a job has recovered."""
