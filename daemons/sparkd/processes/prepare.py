@@ -47,6 +47,7 @@ class Preparer:
         named = (*((settings.spark_home,) if settings.spark_home else ()), *settings.spark_homes)
         self.homes = Homes(named)
         self._homes = {str(path): os.path.realpath(path) for path in named}  # Maps each configured Spark home to its real path.
+        self.masters = settings.masters  # The masters in a driver's master URL.
         self.web_ui = ""  # The URL of the worker's web UI, which processes use in their log links.
         self.leader: staging.Leader = lambda: None  # Returns the master that provides uploaded files.
         self.on_missing_uploads: Callable[[ActiveProcess, bool], None] = lambda *_: None
@@ -214,7 +215,7 @@ class Preparer:
     def _place(self, attempt: Path, directory: Path, home: Path | None) -> launch.LaunchContext:
         settings = self.settings
         zips = sorted(home.glob("python/lib/py4j-*-src.zip")) if home is not None else []
-        masters = ",".join(f"{host}:{port}" for host, port in settings.masters)
+        masters = ",".join(f"{host}:{port}" for host, port in self.masters)
         return launch.LaunchContext(
             host=settings.host,
             spark_home=str(home or ""),

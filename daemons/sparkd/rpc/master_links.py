@@ -73,6 +73,7 @@ class Link:
     problem: str = ""
     attempts: int = 0
     address: MasterAddress | None = None  # The master's addresses, as reported by this master or by another master.
+    discovered: bool = False  # The master is not in the worker's master URL. A standby reported it as the leader.
 
     @property
     def name(self) -> str:
@@ -108,6 +109,16 @@ class Links:
     def start(self) -> None:
         """Start one task per master that connects and reconnects indefinitely."""
         self._tasks = [asyncio.create_task(self._maintain(link), name=f"link {link.name}") for link in self.links]
+
+    def discover(self, leader: MasterAddress) -> None:
+        """Connect to a leader that has no link yet. A new master can become the leader before the worker's master URL lists it."""
+        for link in self.links:
+            if (link.host, link.port) == (leader.host, leader.port) or link.address == leader:
+                return
+        link = Link(leader.host, leader.port, address=leader, discovered=True)
+        log.info("event=master_discovered master=%s", link.name)
+        self.links.append(link)
+        self._tasks.append(asyncio.create_task(self._maintain(link), name=f"link {link.name}"))
 
     def retry_now(self) -> None:
         """Retry all masters immediately. Called when the leader is lost."""

@@ -241,6 +241,8 @@ class Worker:
             for other in self._links.links:
                 if (other.host, other.port) == (leader.host, leader.port):
                     other.address = leader
+            if isinstance(self._links, Links):
+                self._links.discover(leader)
             if not self._accepted:
                 self._leader_address = leader
         self._changed()
@@ -274,12 +276,18 @@ class Worker:
         if verdict == "foreign":
             self._reject_foreign_leader(link, epoch)
             return
+        current = self._leader
+        if current is not None and current is not link and current.epoch == epoch and (current.discovered or link.discovered):
+            return  # Both links reach the same master, because the master URL has another name for it.
         if not await self._raise_epoch(epoch) or link.connection is None:
             return
         if self._leader is not link:
             if self._leader is not None:
                 self._lose_leader(f"{link.name} is now the leader")
             log.info("event=leader master=%s epoch=%d", link.name, epoch.number)
+        # A driver could not register its application if its master URL lacked the leader.
+        discovered = [(link.host, link.port)] if link.discovered else []
+        self._pool.preparer.masters = (*self.settings.masters, *discovered)
         self._leader, self._accepted, self._exclusion_reason = link, False, ""
         self._leader_address = link.address or MasterAddress(link.host, link.port)
         self._problem = ""
@@ -571,7 +579,7 @@ class Worker:
 
     def problems(self) -> Sequence[str]:
         """Return the problems that an operator should see, such as a cluster id mismatch, a full disk or unreachable masters."""
-        links = [f"{link.name}: {link.problem}" for link in self._links.links if link.problem]
+        links = [f"{link.name}: {link.problem}" for link in self._links.links if link.problem and not link.discovered]
         excluded = (
             f"The leader has temporarily excluded this worker from scheduling: {self._exclusion_reason}" if self._exclusion_reason else ""
         )

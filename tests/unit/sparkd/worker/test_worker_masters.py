@@ -16,6 +16,7 @@ from hypothesis import strategies as st
 from worker_harness import Master, command, ref, settings, shell, until, working
 
 from sparkd.commands.reset import reset_worker
+from sparkd.coordination.api import MasterAddress
 from sparkd.core.values import Epoch
 from sparkd.processes import supervise
 from sparkd.processes.control_dir import where
@@ -59,6 +60,34 @@ async def test_worker_follows_the_highest_epoch_and_rejects_older_ones(tmp_path:
     assert load_state(where(tmp_path)).epoch == new.epoch  # type: ignore[union-attr]
     await old.stop()
     await new.stop()
+
+
+async def test_worker_registers_with_a_leader_that_its_master_url_lacks(tmp_path: Path) -> None:
+    old = await Master(number=5).start()
+    new = await Master(number=7).start()
+    async with working(settings(tmp_path, old.port)) as worker:
+        await old.registered()
+        for _ in range(2):
+            old.send(wire.Standby(MasterAddress("127.0.0.1", new.port), old.features))
+        await until(lambda: worker.state() == "ALIVE" and worker.epoch() == new.epoch)
+        assert len(new.connections) == 1
+        context = worker._pool.preparer._place(tmp_path, tmp_path, None)
+        assert context.masters == f"spark://127.0.0.1:{old.port},127.0.0.1:{new.port}"
+    await old.stop()
+    await new.stop()
+
+
+async def test_worker_registers_once_with_a_leader_that_has_two_names(tmp_path: Path) -> None:
+    leader = await Master().start()
+    standby = await Master().start()
+    standby.leads = False
+    async with working(settings(tmp_path, leader.port, standby.port)) as worker:
+        await until(lambda: worker.state() == "ALIVE" and standby.connections)
+        standby.send(wire.Standby(MasterAddress("localhost", leader.port), standby.features))
+        await until(lambda: [link.role for link in worker._links.links] == ["leading", "standby", "leading"])
+        assert worker.leader() == MasterAddress("127.0.0.1", leader.port)
+    await leader.stop()
+    await standby.stop()
 
 
 async def test_epoch_persists_across_a_restart(tmp_path: Path) -> None:
