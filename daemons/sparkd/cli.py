@@ -31,6 +31,8 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "fence": ("daemons", "fence", "remove a dead master's latch from ZooKeeper (run by the service manager)"),
     "epoch": ("epoch", "run", "show the cluster id and epoch, or carry them over to another recovery mode"),
     "records": ("records", "run", "back up or restore the state store"),
+    "forget-master": ("master_state", "forget_master", "stop this host's master from waiting for a removed master"),
+    "reset-master": ("master_state", "reset_master", "delete a cluster from ZooKeeper and from this host's master"),
     "reset-worker": ("reset", "reset_worker", "reset a worker so that it can join another cluster"),
     "demo": ("demo", "run", "demonstrate a failover on a local cluster"),
 }

@@ -21,7 +21,7 @@ class ActionModule(DocumentedAction):
         """Run one step."""
         step, host = args["step"], variables["inventory_hostname"]
         if step == "plan":
-            return _plan({node.name: node for node in _nodes(variables)})
+            return _plan({node.name: node for node in _nodes(variables, args["repeat"])})
         if step == "evaluate":
             return _evaluate(variables)
         work = json.loads(variables["__network_plan"]["work"]).get(host)
@@ -39,7 +39,7 @@ class ActionModule(DocumentedAction):
             self._remove_tmp_path(self._connection._shell.tmpdir)
 
 
-def _nodes(variables: Mapping[str, Any]) -> Iterator[network.Node]:
+def _nodes(variables: Mapping[str, Any], repeat: bool) -> Iterator[network.Node]:
     hostvars, added = variables["hostvars"], set(variables["groups"].get("add_workers_new", ()))
     raw = {host: hostvars.raw_get(host) for host in variables["ansible_play_hosts"]}
     probed = {host: found["__preflight_host"]["facts"] for host, found in raw.items() if "facts" in found.get("__preflight_host", {})}
@@ -58,6 +58,8 @@ def _nodes(variables: Mapping[str, Any]) -> Iterator[network.Node]:
             has_units = facts["security"]["services"] or facts["security"]["zookeeper_tls"] is not None
             installed = has_units or (facts["layout"]["has_spark"] and not {"control", "workers"}.intersection(need["kinds"]))
             new = not installed or network.is_copy(name, record) or (name in added and not record and not facts["layout"]["address"])
+            if repeat:
+                record = ""
         yield network.Node(name, ip, list(need["kinds"]), dict(need["ports"]), bool(ip) and name in raw, new, record)
 
 

@@ -7,7 +7,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services import plan, probes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services import plan, probes, removed_masters
 
 
 def _survey(hosts: Sequence[str], hostvars: Mapping[str, Any], variable: str = "__service_survey") -> dict[str, Any]:
@@ -46,10 +46,15 @@ def service_moved_masters(masters: Iterable[str], hostvars: Mapping[str, Any], i
     return [host for host, record in records.items() if record and json.loads(base64.b64decode(record))["identity"] != identity]
 
 
+def service_removed_masters(record: str, endpoints: Iterable[str], requested: Iterable[str]) -> dict[str, Any]:
+    """Return the recorded masters that are not in the inventory; see removed_masters.compare. `record` is store.json in Base64."""
+    return dict(removed_masters.compare(base64.b64decode(record), endpoints, requested))
+
+
 class FilterModule:
     """Registers the filters of this file."""
 
     def filters(self) -> dict[str, Any]:
         """Return the filters by name."""
-        functions = (service_groups, service_moved_masters, service_reboot_order, service_switch)
+        functions = (service_groups, service_moved_masters, service_reboot_order, service_removed_masters, service_switch)
         return {function.__name__: function for function in functions}

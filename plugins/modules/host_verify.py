@@ -83,6 +83,10 @@ options:
     description: The file that stores the result for the next run and for the status report.
     type: path
     default: /opt/spark-ha/verification.json
+  repeat:
+    description: Run the checks even if the host has not changed since they passed.
+    type: bool
+    default: false
 author: spark-ha contributors (!UNKNOWN)
 """
 
@@ -105,7 +109,7 @@ verified:
 """
 
 
-def verify(request: Request, record: Path) -> dict[str, Any]:
+def verify(request: Request, record: Path, repeat: bool = False) -> dict[str, Any]:
     """Return the problems and warnings of the host.
 
     The file ``record`` stores a fingerprint of the installation that last passed. The checks are skipped if the fingerprint still matches.
@@ -113,7 +117,7 @@ def verify(request: Request, record: Path) -> dict[str, Any]:
     state = fingerprint(request)
     with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
         last = json.loads(record.read_text(encoding="utf-8"))
-        if last["passed"] == state:
+        if last["passed"] == state and not repeat:
             return {"verified": False, "problems": [], "warnings": last["warnings"]}
     verification = Verification(request)
     found = verification.run()
@@ -144,12 +148,14 @@ def main() -> None:
             "job_user": {"type": "str", "default": ""},
             "s3_locations": {"type": "dict", "default": {}},
             "record": {"type": "path", "default": RECORD},
+            "repeat": {"type": "bool", "default": False},
         }
     )
     options = dict(module.params)
     record = Path(options.pop("record"))
+    repeat = options.pop("repeat")
     try:
-        result = verify(Request(**options), record)
+        result = verify(Request(**options), record, repeat)
     except OSError as error:
         module.fail_json(msg=f"The verification could not be completed: {error}. Fix the cause and run the playbook again.")
     for warning in result["warnings"]:

@@ -23,6 +23,10 @@ options:
     type: str
     required: true
     choices: [plan, listen, connect, stop, evaluate, record]
+  repeat:
+    description: Whether V(plan) also selects the hosts that have passed the test.
+    type: bool
+    default: false
   work:
     description: This host's part of the plan. Set by the action plugin.
     type: dict
@@ -67,11 +71,12 @@ def main() -> None:
     module = AnsibleModule(
         argument_spec={
             "step": {"type": "str", "required": True, "choices": ["plan", "listen", "connect", "stop", "evaluate", "record"]},
+            "repeat": {"type": "bool", "default": False},
             "work": {"type": "dict", "default": {}},
         }
     )
     try:
-        module.exit_json(changed=False, measured=run(**module.params))
+        module.exit_json(changed=False, measured=run(module.params["step"], module.params["work"]))
     except OSError as error:
         module.fail_json(msg=f"The network test cannot run on this host: {error}. Fix the cause, or set preflight_network_test: false.")
 

@@ -60,6 +60,7 @@ def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Host:
 def test_a_host_is_verified_only_after_a_change(host: Host) -> None:
     assert host.verify() == {"verified": True, "problems": [], "warnings": []}
     assert not host.verify()["verified"]
+    assert verify(host.request, host.root / "record.json", repeat=True)["verified"]
     host.write("conf/extra.xml", "")
     assert host.verify()["verified"]
     assert not list(host.root.rglob(".spark-ha-verify*"))

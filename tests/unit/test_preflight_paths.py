@@ -106,6 +106,16 @@ def test_the_mount_of_the_last_deployment_must_be_mounted(root: Path) -> None:
     assert "is not mounted" in one(problems(root, {**FILESYSTEM, "spark_recovery_directory": f"{root}/nfs/recovery"})).problem
 
 
+def test_only_the_named_mount_of_the_last_deployment_is_forgotten(root: Path) -> None:
+    (root / "systemd/system/spark-master.service").write_text(f"[Unit]\nX-RecoveryMount={root}/nfs\n")
+    everyone = {**FILESYSTEM, "spark_recovery_directory": f"{root}/nfs/recovery", "spark_forget_recovery_mount": "/other"}
+    assert one(problems(root, everyone)).fix.endswith(f"-e spark_forget_recovery_mount={root}/nfs")
+    everyone["spark_forget_recovery_mount"] = f"{root}/nfs/"
+    assert problems(root, everyone) == []
+    (root / "fstab").write_text(f"server:/spark {root}/nfs nfs defaults 0 0\n")
+    assert "fstab" in one(problems(root, everyone)).fix
+
+
 @pytest.mark.parametrize(("options", "variable", "problem"), [("ro", "spark_log_dir", "read-only"), ("rw,noexec", "java_home", "noexec")])
 def test_mount_options(root: Path, options: str, variable: str, problem: str) -> None:
     assert problem in one(problems(root, {variable: f"{root}/a"}, f"9 1 8:16 / {root} {options} - ext4 /dev/sdb rw\n")).problem

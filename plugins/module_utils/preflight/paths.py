@@ -187,6 +187,7 @@ def request(inventory: Inventory, host: str) -> dict[str, Any]:
             for (user, group), used in accounts.items()
         ],
         "recovery": recovery.path if recovery else "",
+        "forget_mount": str(variables.get("spark_forget_recovery_mount") or "").rstrip("/"),
         **(_compared_directories(variables) if "zookeeper" in services and "worker" in services else {}),
     }
 
@@ -247,6 +248,9 @@ def _host_problem(use: Use, user: str, facts: Mapping[str, Any]) -> Problem | No
     if path["unmounted"]:
         problem = f"{path['unmounted']} is not mounted, so the service would use the empty directory underneath."
         fix = f"mount {path['unmounted']}. If that file system is no longer in use, remove its entry from {path['expected_by']}."
+        if path.get("only_recorded"):
+            option = _extra_variable("spark_forget_recovery_mount", path["unmounted"])
+            fix = f"mount {path['unmounted']}. If you removed the mount on purpose, run the playbook once with {option}"
         if use.scratch:
             problem, warning = f"{path['unmounted']} is not mounted, so the worker runs without this scratch directory.", True
     elif use.lasting and below(path["real"], VOLATILE):
@@ -270,6 +274,11 @@ def _host_problem(use: Use, user: str, facts: Mapping[str, Any]) -> Problem | No
     else:
         return None
     return Problem((), use.variable, show("", use.path), problem, fix, warning)
+
+
+def _extra_variable(name: str, value: str) -> str:
+    """Return the option that sets a variable. The value is quoted twice, because the shell and Ansible both split at spaces."""
+    return "-e " + shlex.quote(f"{name}={shlex.quote(value)}")
 
 
 def _not_shared(masters: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:

@@ -52,7 +52,9 @@ def probe(
         # the previous deployment recorded in the master's unit file.
         unit = etc / "systemd/system/spark-master.service"
         recorded = dict.fromkeys(re.findall(rf"(?m)^{RECOVERY_MOUNT_KEY}=(.+)", system_text(unit)), str(unit))
-        found["paths"][directory] = location(real[directory], mounts, recorded | expected)
+        recorded.pop(request.get("forget_mount"), None)
+        recovery = location(real[directory], mounts, recorded | expected)
+        found["paths"][directory] = recovery | {"only_recorded": recovery["expected_by"] == str(unit)}
     return found
 
 

@@ -24,6 +24,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.security_keys import USERS_FILE, WEB_KEY_FILE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.sources import InvalidValue, Layer, validate_layers
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.util.master_names import select_masters
 from ansible_collections.spark_ha.standalone.plugins.module_utils.variable_keys import SPARKD_OPTIONS
 
 GROUPS: tuple[tuple[Role, str], ...] = (("master", "spark_masters"), ("worker", "spark_workers"))
@@ -42,6 +43,7 @@ def check(inventory: Inventory) -> list[Problem]:
     hosts = [host for host in inventory.spark_hosts() if inventory.get(host, "spark_daemons") == "sparkd"]
     refused = [
         *_zookeeper(inventory),
+        *_forgotten_masters(inventory),
         *(_rejected(inventory, hosts) if hosts else ()),
         *_rest(inventory, bool(hosts)),
         *_rotation(inventory, bool(hosts)),
@@ -182,6 +184,17 @@ def _reason(inventory: Inventory, reason: str) -> str:
         if f"; set {key}" in reason:
             return f"{reason.partition(f'; set {key}')[0]}; {secure} {advice}"
     return reason if reason.startswith("no such key") else str(as_variables(reason))
+
+
+def _forgotten_masters(inventory: Inventory) -> Iterator[Problem]:
+    """Reject spark_forget_masters for a master that is still in the inventory."""
+    for host in inventory.members("spark_masters"):
+        url = f"spark://{inventory.get(host, 'cluster_address')}:{inventory.get(host, 'spark_master_port')}"
+        for name in map(str, as_list(inventory.get(host, "spark_forget_masters")) or ()):
+            if select_masters([url], name):
+                problem = f"This is the address of {host}, which is in the group spark_masters."
+                fix = f"remove {host} from the group, or run without spark_forget_masters."
+                yield Problem((host,), "spark_forget_masters", name, problem, fix)
 
 
 def _rotation(inventory: Inventory, sparkd: bool) -> Iterator[Problem]:

@@ -511,6 +511,11 @@ argument_specs:
         description: Directory of an offline bundle that playbooks/bundle.yml wrote. If set, the controller downloads nothing.
         type: str
         default: ""
+      cluster_repeat_checks:
+        description: >-
+          Repeat the network test, the verification and the check of the S3 locations on unchanged hosts. Set it with -e for one run.
+        type: bool
+        default: false
       accept_driver_loss:
         description: Allow a planned leader change with Apache's daemons even if active drivers would be lost.
         type: bool

@@ -1,7 +1,7 @@
 ---
 # hosts.yml must have run before on the hosts to test. The other hosts of the play are only their peers.
 - name: Select the connections to test
-  network_test: {step: plan}
+  network_test: {step: plan, repeat: "{{ cluster_repeat_checks | default(false) | bool }}"}
   register: __network_plan
   when: preflight_network_test | bool and not ansible_check_mode
   run_once: true

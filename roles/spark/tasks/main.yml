@@ -65,6 +65,7 @@
     conf_dir: "{{ spark_conf_dir }}"
     s3_locations: "{{ __spark_connectors.s3_locations }}"
     record: /opt/spark-ha/s3-verification.json
+    repeat: "{{ cluster_option.cluster_repeat_checks }}"
   when: __spark_connectors.s3_locations | default({}) | length > 0 and not ansible_check_mode
   any_errors_fatal: true
   tags: [spark_configure]

@@ -48,3 +48,7 @@
   become: true
   host_files:
     files: [{path: "{{ cluster_secure_secrets_dir }}", state: absent}]
+
+- name: Compare the recorded masters with the inventory
+  when: cluster_is_master and spark_daemons == 'sparkd' and spark_recovery_mode == 'ZOOKEEPER'
+  ansible.builtin.import_tasks: forget.yml

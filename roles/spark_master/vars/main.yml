@@ -89,6 +89,9 @@ _spark_master_service:
 # The masters whose recorded state store location differs from the location in the inventory.
 _spark_master_moved: >-
   {{ cluster_masters | select('in', ansible_play_hosts) | spark_ha.standalone.service_moved_masters(hostvars, cluster_place.identity) }}
+_spark_master_removed: >-
+  {{ __spark_master_store.content | default('') | spark_ha.standalone.service_removed_masters(
+       cluster_masters | spark_ha.standalone.endpoints(hostvars, 'spark_master_port'), cluster_option.spark_forget_masters) }}
 _spark_master_mark: "{{ hostvars[_spark_master_moved | first].__spark_master_mark.stdout | from_json }}"
 _spark_master_separates: >-
   {{ __preflight_verdict.replaces_ssh_keys | default(false) and cluster_has_spark and 'preflight_without_python' not in group_names }}

@@ -14,6 +14,7 @@
 - name: Verify that users and the worker can use the installation
   become: true
   host_verify:
+    repeat: "{{ cluster_option.cluster_repeat_checks }}"
     user: "{{ spark_user }}"
     spark_home: "{{ spark_home }}"
     conf_dir: "{{ spark_conf_dir }}"

@@ -11,6 +11,7 @@ from async_polling import until
 from coordination_suite import Master, contents
 from ensemble import Ensemble
 
+from sparkd import cli
 from sparkd.coordination import backup, backup_io, records
 from sparkd.coordination.zookeeper import bootstrap as founding
 from sparkd.coordination.zookeeper.client import Bridge, NotConnected
@@ -50,6 +51,15 @@ class Masters:
 
     async def __aexit__(self, *error: object) -> None:
         await asyncio.gather(self.a.engine.close(), self.b.engine.close())
+
+    async def command(self, master: Master, *arguments: str) -> int:
+        """Run a sparkd command with a master's configuration."""
+        properties = self.directory / "properties"
+        properties.write_text(
+            f"spark.deploy.recoveryMode ZOOKEEPER\nspark.deploy.zookeeper.url {self.ensemble.connect}\n"
+            f"spark.sparkd.stateDir {self.directory / master.name}\n"
+        )
+        return await asyncio.to_thread(cli.run, [*arguments, "--properties-file", str(properties)])
 
     def lose_all(self) -> None:
         """Kill all servers, delete their data and restart them."""
@@ -195,6 +205,36 @@ async def test_a_master_that_stops_while_waiting_at_an_empty_store_saves_its_sna
         await asyncio.gather(masters.b.engine.close(), asyncio.to_thread(masters.lose_all))
         await until(lambda: "event=not_founded" in caplog.text, "the master waits for the other master")
     assert "FINISHED" in (tmp_path / "a/store-copy.json").read_text()
+
+
+async def test_queued_drivers_survive_a_data_loss_after_a_removed_master_was_forgotten(servers, tmp_path):
+    (tmp_path / "a").mkdir()
+    async with Masters(servers, tmp_path) as masters:
+        await masters.a.store("r1", ("driver", "d", {"state": "SUBMITTED"}))
+        await until(lambda: len(masters.a.engine.masters()) == 2, "the leader has recorded the standby")
+        await masters.b.engine.close()
+        await until(lambda: len(masters.a.engine.masters()) == 1, "the standby has left the election")
+        assert await masters.command(masters.a, "forget-master", masters.b.address.url) == 0
+        await asyncio.to_thread(masters.lose_all)
+        await masters.a.wait_for("elected", 2)
+        assert contents(await masters.a.engine.load()) == [("driver", "d", {"state": "SUBMITTED"})]
+
+
+async def test_reset_master_deletes_only_the_named_and_stopped_cluster(zookeeper, tmp_path):
+    (tmp_path / "a").mkdir()
+    async with Masters(zookeeper, tmp_path) as masters:
+        await masters.a.store("r1", ("driver", "d", {"state": "FINISHED"}))
+        cluster_id = masters.a.last("elected").cluster_id
+        assert await masters.command(masters.a, "reset-master", "--cluster-id", cluster_id) == 1
+    (tmp_path / "b").mkdir()
+    for master in (masters.a, masters.b):
+        assert await masters.command(master, "reset-master", "--cluster-id", "other") == 1
+    for master in (masters.a, masters.b):
+        assert await masters.command(master, "reset-master", "--cluster-id", cluster_id) == 0
+    assert not (tmp_path / "a/store.json").exists()
+    async with Masters(zookeeper, tmp_path) as masters:
+        assert masters.a.last("elected").cluster_id != cluster_id
+        assert contents(await masters.a.engine.load()) == []
 
 
 async def test_a_failed_latch_deletion_does_not_block_the_election(servers, monkeypatch):

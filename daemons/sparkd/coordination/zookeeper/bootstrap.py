@@ -57,6 +57,7 @@ class Bootstrapper:
         present = await self._others(bridge, latch)
         others = [known for _, known in present if known is not None]
         self._since = clock_s if self._since is None else self._since
+        self.files.observe(url for url, _ in present if url in self.files.masters)  # This applies `sparkd forget-master`.
         missing = self.files.masters - {url for url, _ in present}
         unknown = snapshot is None and bool(self.files.cluster_id)
         restarted = unknown or (snapshot is not None and snapshot.from_file)

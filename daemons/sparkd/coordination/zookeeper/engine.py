@@ -101,6 +101,7 @@ class ZookeeperEngine(LeasedEngine[ZooKeeperTerm]):
         self._mark: epochs.ClusterIdRecord | None = None
         self._prepared = 0  # The id of the last ZooKeeper session in which all required parent znodes were verified to exist.
         self._masters: dict[str, MasterAddress | None] = {}  # Master addresses, keyed by the name of each master's election znode.
+        self._observed_latches: set[str] = set()  # The election znodes whose masters are recorded in `_snapshot_files`.
         self._queue: tuple[str, ...] = ()
         self._stepped_down = self._closed = False
         self._released = True  # False after an attempt to delete this master's election znode has failed.
@@ -563,7 +564,9 @@ class ZookeeperEngine(LeasedEngine[ZooKeeperTerm]):
         """Record the masters in the election and report a change of leader."""
         self._queue = tuple(line)
         self._masters = {name: master for name, master in self._masters.items() if name in line}
-        self._snapshot_files.observe(master.url for master in self.masters() if master != self._me)
+        if self._masters.keys() != self._observed_latches:  # An idle leader must not wait for a busy disk.
+            self._observed_latches = set(self._masters)
+            self._snapshot_files.observe(master.url for master in self.masters() if master != self._me)
         leader = self._masters.get(line[0]) if line else None
         if self._bridge is not None:
             # Connect a standby to a ZooKeeper server that is not on the leader's host. Otherwise, if that host dies, the standby loses its

@@ -2,6 +2,7 @@
 
 store.json                The store location, its cluster id, and the other masters seen in its election. After a data loss, the master
                           waits for the listed masters before it creates a new cluster, because they may have a snapshot.
+                          `sparkd forget-master` moves a master to the list `forgotten`, which a running master applies and deletes.
 store-copy.json           The snapshot, in the backup format of `sparkd records`. It is written if the master stops while ZooKeeper is
                           unreachable or has lost data, and deleted when the cluster is found in ZooKeeper again.
 store-copy-ID.json        An archived store-copy.json, kept when another cluster has replaced cluster ID in the store.
@@ -15,6 +16,7 @@ import json
 import logging
 import re
 from collections.abc import Collection, Iterable
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from .. import backup, files, records
@@ -22,44 +24,93 @@ from .snapshot import Snapshot
 
 log = logging.getLogger(__name__)
 
+RECORD_FILE = "store.json"
 LIMIT = 64 * 1024
 KEPT = 3  # Number of archived snapshots to keep.
 #: Maximum number of driver ids in one log line.
 LOGGED_DRIVERS = 100
 
 
+@dataclass(frozen=True, slots=True)
+class StoreRecord:
+    """The content of store.json. `masters` and `forgotten` contain URLs."""
+
+    place: str = ""
+    cluster_id: str = ""
+    masters: frozenset[str] = frozenset()
+    forgotten: frozenset[str] = frozenset()
+
+
+def read_record(directory: Path) -> StoreRecord:
+    """Return the content of store.json, or an empty record if the file is missing or invalid."""
+    try:
+        content = json.loads(files.read(directory / RECORD_FILE, LIMIT) or b"")
+        return StoreRecord(
+            place=str(content["place"]),
+            cluster_id=str(content["cluster_id"]),
+            masters=frozenset(map(str, content.get("masters", ()))),
+            forgotten=frozenset(map(str, content.get("forgotten", ()))),
+        )
+    except (OSError, ValueError, TypeError, KeyError):
+        return StoreRecord()
+
+
+def _write_record(directory: Path, record: StoreRecord, *, durable: bool) -> None:
+    content = {"place": record.place, "cluster_id": record.cluster_id, "masters": sorted(record.masters)}
+    if record.forgotten:
+        content["forgotten"] = sorted(record.forgotten)
+    files.replace(directory / RECORD_FILE, json.dumps(content).encode() + b"\n", durable=durable)
+
+
+def forget_masters(directory: Path, urls: Collection[str]) -> None:
+    """Remove masters from store.json. The master that owns the directory may be running. Raises OSError."""
+    record = read_record(directory)
+    _write_record(directory, replace(record, masters=record.masters.difference(urls), forgotten=record.forgotten.union(urls)), durable=True)
+
+
+def is_same_store(place: str, other: str) -> bool:
+    """Return whether two locations (SERVERS/PATH) have the same path and a common server, as they do after a server was replaced."""
+    servers, _, path = place.partition("/")
+    other_servers, _, other_path = other.partition("/")
+    return path == other_path and not set(servers.split(",")).isdisjoint(other_servers.split(","))
+
+
 class SnapshotFiles:
     """One master's snapshot files. They are optional, so a missing or read-only directory is not an error."""
 
     def __init__(self, directory: Path, place: str) -> None:
-        """Read store.json. `place` is the store's servers and path; files written for another location are ignored."""
+        """Read store.json. `place` is the store's servers and path; files written for another store are ignored."""
         self._place = place
-        self._mark, self._copy = directory / "store.json", directory / "store-copy.json"
-        self._last, at, masters = self._read()
-        self.cluster_id = self._last if at == place else ""  #: The last cluster seen in this store, or "".
-        self.masters = masters if at == place else frozenset()  #: URLs of all other masters seen in this store's election.
-
-    def _read(self) -> tuple[str, str, frozenset[str]]:
-        """Return the cluster id, the store location and the other masters from store.json."""
-        try:
-            found = json.loads(files.read(self._mark, LIMIT) or b"")
-            return str(found["cluster_id"]), str(found["place"]), frozenset(map(str, found.get("masters", ())))
-        except (OSError, ValueError, TypeError, KeyError):
-            return "", "", frozenset()
+        self._directory = directory
+        self._copy = directory / "store-copy.json"
+        record = read_record(directory)
+        self._last = record.cluster_id
+        self._recorded_place = record.place
+        if not is_same_store(record.place, place):
+            record = StoreRecord()
+        self.cluster_id = record.cluster_id  #: The last cluster seen in this store, or "".
+        self.masters = record.masters  #: URLs of all other masters seen in this store's election.
 
     def _write_mark(self, cluster_id: str) -> None:
-        content = {"place": self._place, "cluster_id": cluster_id, "masters": sorted(self.masters)}
-        files.replace(self._mark, json.dumps(content).encode() + b"\n", durable=False)
+        _write_record(self._directory, StoreRecord(self._place, cluster_id, self.masters), durable=False)
+        self._recorded_place = self._place
 
     def observe(self, urls: Iterable[str]) -> None:
         """Add these masters to the list of masters seen in the election.
 
-        The list only grows. A master that is absent now could still become leader later, and would then have the newest snapshot.
+        Only `forget_masters` shortens the list. An absent master could still become leader later, and would then have the newest snapshot.
         """
-        known, self.masters = self.masters, self.masters.union(urls)
-        if self.masters != known and self.cluster_id:
+        previous = self.masters
+        forgotten = read_record(self._directory).forgotten
+        self.masters = (previous - forgotten).union(urls)
+        if self.cluster_id and (forgotten or self.masters != previous):
             with contextlib.suppress(OSError):
                 self._write_mark(self.cluster_id)
+
+    def reset(self) -> None:
+        """Archive the saved snapshot and delete store.json. The master must be stopped. Raises OSError."""
+        self._archive()
+        (self._directory / RECORD_FILE).unlink(missing_ok=True)
 
     def load(self) -> Snapshot | None:
         """Return the snapshot that this master saved when it last stopped, or None."""
@@ -77,14 +128,15 @@ class SnapshotFiles:
 
     def seen(self, cluster_id: str) -> None:
         """Record that the store holds this cluster, and delete or archive the saved snapshot."""
-        if cluster_id == self.cluster_id and not self._copy.exists():
+        if cluster_id == self.cluster_id and self._recorded_place == self._place and not self._copy.exists():
             return
         with contextlib.suppress(OSError):
-            if self._mark.parent.is_dir():
+            if self._directory.is_dir():
                 if cluster_id != self._last:
                     # The saved snapshot belongs to the previous cluster. Archive it before store.json is overwritten, because only
                     # store.json records that the cluster id has changed.
                     self._archive()
+                self.masters -= read_record(self._directory).forgotten
                 self._write_mark(cluster_id)
                 self._copy.unlink(missing_ok=True)
                 self.cluster_id = self._last = cluster_id
