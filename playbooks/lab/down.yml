@@ -2,7 +2,7 @@
 # Remove the lab that up.yml created. `-e lab_purge=true` also removes the images and the download cache.
 
 - name: Close the connections to the lab hosts
-  hosts: all
+  hosts: "{{ lookup('spark_ha.standalone.required_hosts', 'all', allow_empty=true, resumable=true) }}"
   gather_facts: false
   tasks:
     - name: Close connections

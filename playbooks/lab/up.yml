@@ -2,7 +2,7 @@
 # Create the lab on this machine: one container with systemd and sshd for each inventory host.
 
 - name: Create the lab hosts
-  hosts: all
+  hosts: "{{ lookup('spark_ha.standalone.required_hosts', 'all', allow_empty=true, resumable=true) }}"
   gather_facts: false
   any_errors_fatal: true
   vars:

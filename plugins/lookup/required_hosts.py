@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible import context
-from ansible.errors import AnsibleError
+from ansible import context, release
+from ansible.errors import AnsibleError, AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS, Inventory, name_list
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.rules import misspelled_groups
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils import ansible_version
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import ROOT
 
 DOCUMENTATION = r"""
 name: required_hosts
 short_description: Host pattern of the cluster's groups, or an error if they have no hosts
 description:
   - Ansible skips a play that matches no host and exits with 0. Use this lookup as C(hosts) of a playbook's first play to fail instead.
-  - Also rejects C(--start-at-task), which would skip the playbook's safety checks.
+  - Also rejects an unsupported ansible-core, and C(--start-at-task), which would skip the playbook's safety checks.
 options:
   _terms:
     description: Names of groups. The default is all groups of the cluster.
@@ -24,6 +24,10 @@ options:
     elements: str
   resumable:
     description: Accept C(--start-at-task).
+    type: bool
+    default: false
+  allow_empty:
+    description: Accept groups without hosts.
     type: bool
     default: false
 author: spark-ha contributors (!UNKNOWN)
@@ -50,12 +54,17 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
     def run(self, terms: list[str], variables: dict[str, Any] | None = None, **kwargs: Any) -> list[str]:
         """Return the host pattern. Raise AnsibleError if the groups are empty, or if --start-at-task is used without `resumable`."""
+        if problem := ansible_version.problem(release.__version__, str(ROOT / "requirements.txt")):
+            raise AnsibleLookupError(problem)
+        # An old Ansible may run on a Python that cannot import the preflight rules, so they are imported after the check.
+        from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS
+
         self.set_options(direct=kwargs)
         wanted = terms or KNOWN_GROUPS
         groups = (variables or {})["groups"]
         # --syntax-check (which linters use), --list-tasks and --list-tags need no inventory, so empty groups are accepted with them.
         runs_tasks = not any(context.CLIARGS.get(option) for option in ("syntax", "listtasks", "listtags"))
-        if runs_tasks and not any(groups.get(group) for group in wanted):
+        if runs_tasks and not self.get_option("allow_empty") and not any(groups.get(group) for group in wanted):
             raise AnsibleError(_no_hosts(wanted, groups))
         if context.CLIARGS.get("start_at_task") and not self.get_option("resumable"):
             raise AnsibleError(
@@ -66,6 +75,9 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
 
 def _no_hosts(wanted: list[str] | tuple[str, ...], groups: dict[str, list[str]]) -> str:
+    from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, name_list
+    from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.rules import misspelled_groups
+
     inventory = Inventory(groups=groups, values={}, given={}, specs={}, lines={})
     hints = "".join(f" Found the {problem.variable}: {problem.fix.partition('?')[0]}?" for problem in misspelled_groups(inventory))
     where = f"the group {wanted[0]}" if len(wanted) == 1 else f"any of the groups {name_list(wanted)}"
