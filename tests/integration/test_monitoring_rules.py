@@ -207,3 +207,20 @@ def test_each_alert_has_a_case() -> None:
         rule["alert"] for path in RULES.glob("*.yml") for group in yaml.safe_load(path.read_text())["groups"] for rule in group["rules"]
     }
     assert named == {alert for _, _, alerts in CASES.values() for alert in alerts}
+
+
+def test_the_masters_panel_keeps_one_series_for_a_master_that_goes_down(tmp_path: Path) -> None:
+    dashboard = json.loads((RULES.parent / "grafana/spark.json").read_text())
+    (panel,) = (panel for panel in dashboard["panels"] if panel["title"] == "Masters")
+    query = panel["targets"][0]["expr"].replace("$cluster", "one")
+    series = figures("one", SPARKD, {"up a": "1 0", "sparkd_is_leader a": "1 stale"})
+    checks = []
+    for time, state in (("0s", 2), ("15s", 0)):
+        samples = [{"labels": '{host="a"}', "value": state}, {"labels": '{host="b"}', "value": 1}]
+        checks.append({"expr": query, "eval_time": time, "exp_samples": samples})
+    inputs = [{"series": name, "values": values} for name, values in series.items()]
+    cases = tmp_path / "cases.yml"
+    test = {"interval": "15s", "input_series": inputs, "promql_expr_test": checks}
+    cases.write_text(json.dumps({"evaluation_interval": "15s", "tests": [test]}))
+    done = subprocess.run([program("promtool"), "test", "rules", str(cases)], capture_output=True, text=True, timeout=600, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr

@@ -128,7 +128,7 @@ class ClusterState:
         # The index of the worker at which the next round-robin search for a driver's worker starts.
         self.position = 0
         # These counters start at 0 instead of being absent, so that monitoring can detect their first increase.
-        self.counters: Counter[str] = Counter(executor_failures=0, preempted_executors=0)
+        self.counters: Counter[str] = Counter(executor_failures=0, launched_executors=0, preempted_executors=0)
         self.unreadable: list[Unreadable] = []
         self._dirty: dict[tuple[str, str], None] = {}
         self._effects: list[Effect] = []

@@ -167,6 +167,7 @@ def test_reservations_are_listed_and_counted() -> None:
     harness = UiHarness()
     harness.worker("spark84")
     assert "Reservations" not in page(harness) and gauges(harness)["sparkd_core_preempted_executors_total", ""] == 0
+    assert gauges(harness)["sparkd_core_launched_executors_total", ""] == 0
     harness.handle(events.SubmitDriver(0, DriverDescription("jvm", properties={"spark.executor.cores": "2"})))
     (driver_id,), (worker_id,) = harness.cluster.drivers, harness.cluster.workers
     assert row(page(harness), "reservation-1") == f"{driver_id} first executor {worker_id} 2 1 GiB the application to request an executor"
