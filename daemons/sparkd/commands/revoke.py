@@ -14,7 +14,8 @@ EPILOG = """examples:
   sparkd revoke --id ID               the token with this id, as shown by `sparkd token` and in the audit log
   sparkd revoke --subject ada         all tokens and browser sessions that ada has now
 
-No service restarts. A revocation cannot be undone; issue a new token instead."""
+No service restarts. A revocation cannot be undone; issue a new token instead.
+With single sign-on, also disable the user at the provider, because a browser session can refresh its token."""
 BUNDLE_NOTE = (
     "An operator's client bundle also holds Spark's shared secret, which lets spark-submit run jobs without a token. That secret stays "
     "valid until you rotate it: ansible-playbook site.yml -e sparkd_rotate=spark"

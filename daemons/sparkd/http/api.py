@@ -355,7 +355,8 @@ class _Api:
 
     async def revoke(self, request: web.Request) -> web.Response:
         body = await self._body(request, set(revocations.FIELDS))
-        revocation, response = revocations.requested(body, request.app[GATE], audit.current().name, wall_ms())
+        has_provider = self.daemon.settings.oidc is not None
+        revocation, response = revocations.requested(body, request.app[GATE], audit.current().name, wall_ms(), single_sign_on=has_provider)
         result: audit.Result = "unknown"
         try:
             await self.daemon.revoke(revocation)

@@ -36,7 +36,11 @@ _CHECKS: Any = {"require": ["iss", "aud", "exp", "iat"], "enforce_minimum_key_le
 _ISSUERS = {"https://accounts.google.com": ["https://accounts.google.com", "accounts.google.com"]}
 _CLAIM_ERRORS: Mapping[type, str] = {
     jwt.InvalidIssuerError: "its claim iss is {iss!r}; check spark.sparkd.oidc.issuer",
-    jwt.InvalidAudienceError: "its claim aud is {aud!r}; check spark.sparkd.oidc.audience",
+    # The message must not suggest accepting the token's audience, which the provider's other clients may share.
+    jwt.InvalidAudienceError: (
+        "its claim aud is {aud!r:.50}, not the client id in spark.sparkd.oidc.audience; "
+        "pass the ID token, or add an Audience mapper for that client at the provider"
+    ),
     jwt.ExpiredSignatureError: "its claim exp is {exp!r}, so it has expired",
 }
 

@@ -16,7 +16,9 @@ FIELDS = frozenset(("token", "id", "subject"))
 _TOKEN = re.compile(r"eyJ[\w-]+\.eyJ")
 
 
-def requested(body: Mapping[str, Json], gate: Authenticator, by: str, now_ms: int) -> tuple[Revocation, dict[str, Json]]:
+def requested(
+    body: Mapping[str, Json], gate: Authenticator, by: str, now_ms: int, *, single_sign_on: bool = False
+) -> tuple[Revocation, dict[str, Json]]:
     """Return the revocation that a request's body describes, and the response. Raises BadBody."""
     given = [(name, value) for name, value in body.items() if value is not None]
     if len(given) != 1:
@@ -29,9 +31,7 @@ def requested(body: Mapping[str, Json], gate: Authenticator, by: str, now_ms: in
     if field == "subject":
         if value == SHARED_SUBJECT:
             raise BadBody(400, f"Clients that have the signing key create the tokens of {value} themselves. Rotate the key instead.")
-        message = (
-            f"Revoked all current tokens and browser sessions of {value}. A password stays valid until you change or remove the login."
-        )
+        message = _subject_message(value, single_sign_on)
         return Revocation("subject", value, now_ms, by, keys=gate.key_ids()), {"message": message, "subject": value, "role": None}
     if field == "id":
         if value.endswith(("...", "…")):
@@ -49,3 +49,13 @@ def requested(body: Mapping[str, Json], gate: Authenticator, by: str, now_ms: in
     name, role = token.identity.name, str(token.identity.role)
     message = f"Revoked the {role} token {token.credential.id}{f' of {name}' if name else ''}."
     return Revocation("token", token.credential.id, now_ms, by, until_ms), {"message": message, "subject": name, "role": role}
+
+
+def _subject_message(subject: str, single_sign_on: bool) -> str:
+    note = "A password stays valid until you change or remove the login."
+    if not single_sign_on:
+        return f"Revoked all current tokens and browser sessions of {subject}. {note}"
+    return (
+        f"Revoked all current tokens and password sessions of {subject}. A single sign-on session regains access when it refreshes its "
+        f"token, so also disable the user at the provider. {note}"
+    )

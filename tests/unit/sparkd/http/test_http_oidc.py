@@ -281,6 +281,7 @@ async def test_rejected_login_logs_the_claim(provider: Provider, tmp_path: Path,
         "xms_edov": {"email_verified": None, "xms_edov": False, "preferred_username": "ada@example.org"},
         "claim email is missing": {"email": None, "preferred_username": "ada@example.org", "sub": "ada@example.org"},
         "claim aud is 'other'": {"aud": "other"},
+        "pass the ID token, or add an Audience mapper for that client at the provider": {"aud": ["account"] * 50},
         "claim iss is 'https'": {"iss": "https"},
         "claim exp is 1": {"exp": 1},
         "claim groups is missing": UNLISTED,
@@ -291,3 +292,9 @@ async def test_rejected_login_logs_the_claim(provider: Provider, tmp_path: Path,
         for text, claims in cases.items():
             assert (await client.web("/json/", headers=header(provider.token(**claims)))).status == 403
             assert re.search(f"action=login .*{text}", caplog.text)
+
+
+async def test_revoking_a_subject_advises_to_disable_the_user_at_the_provider(provider: Provider, tmp_path: Path) -> None:
+    async with master(provider, tmp_path) as client:
+        response = await client.rest("/sparkd/v1/revocations", "POST", headers=basic("otto"), json={"subject": "ada@example.org"})
+        assert "disable the user at the provider" in response.json["message"]
