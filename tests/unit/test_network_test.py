@@ -6,11 +6,13 @@ import socket
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 from polling import until
 
+from ansible_collections.spark_ha.standalone.plugins.action import network_test
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network, network_probe, network_report
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Node
 from sparkd.localcluster.spec import free_ports
@@ -96,3 +98,13 @@ def test_the_listeners_release_their_ports(tmp_path: Path, monkeypatch: pytest.M
     network_probe.listen("127.0.0.1", ports, 0.05, "control")
     until(lambda: not Path("control").exists())
     assert len(network_probe.connect(endpoints)) == 2 and not network_probe.stop("control")
+
+
+@pytest.mark.parametrize(("repeat", "record"), [(False, "m passed"), (True, "")])
+def test_a_repeated_test_ignores_the_record(monkeypatch: pytest.MonkeyPatch, repeat: bool, record: str) -> None:
+    monkeypatch.setattr(network_test, "peers_with_variables", lambda *_: [({"host": "m", "address": "m", "ip": "10.0.0.9"}, {})])
+    monkeypatch.setattr(network_test, "requirements_of", lambda *_: {"network": {"kinds": ["control"], "ports": {}}})
+    facts = {"names": {}, "layout": {"network_test": "m passed"}, "security": {"services": True}}
+    hostvars = SimpleNamespace(raw_get=lambda _: {"__preflight_host": {"facts": facts}, "__preflight_verdict": {"layout": {}}})
+    (node,) = network_test._nodes({"hostvars": hostvars, "groups": {}, "ansible_play_hosts": ["m"], "__preflight_inventory": {}}, repeat)
+    assert (node.record, node.new) == (record, False)
