@@ -190,6 +190,10 @@ connectors: tools-check-java-connectors ## Test S3, Iceberg, Delta Lake, Kafka a
 dead-host: tools-check ## Test the recipes for streams and scheduled jobs on a new secure lab that loses a host for good (needs root)
 	@$(stage) "Dead host-" pytest -v -s tests/dead_host
 
+.PHONY: keycloak
+keycloak: downloads tools-check-haproxy ## Test single sign-on with Keycloak on a new lab host (needs root, Maven and oauth2-proxy)
+	@$(stage) "Keycloak-" pytest -v $(slowest) tests/keycloak
+
 .PHONY: differential
 differential: tools-check-java ## Compare Apache's Master with sparkd's core on 1,000 random event sequences (about 6 minutes)
 	@$(stage) "Differential test-" env SPARKD_DIFFERENTIAL=1000 pytest -q tests/integration/sparkd/test_differential.py
