@@ -194,6 +194,10 @@ dead-host: tools-check ## Test the recipes for streams and scheduled jobs on a n
 keycloak: downloads tools-check-haproxy ## Test single sign-on with Keycloak on a new lab host (needs root, Maven and oauth2-proxy)
 	@$(stage) "Keycloak-" pytest -v $(slowest) tests/keycloak
 
+.PHONY: changing-hosts
+changing-hosts: downloads ## Test package updates, an upgrade to Debian 13, and the replacement of a host on a new secure lab (needs root)
+	@$(stage) "Changing hosts-" pytest -v -s -x tests/changing_hosts
+
 .PHONY: differential
 differential: tools-check-java ## Compare Apache's Master with sparkd's core on 1,000 random event sequences (about 6 minutes)
 	@$(stage) "Differential test-" env SPARKD_DIFFERENTIAL=1000 pytest -q tests/integration/sparkd/test_differential.py

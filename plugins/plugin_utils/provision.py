@@ -155,7 +155,8 @@ class Provisioner:
                 return self._install_runtime(kind, preferred, wanted, cache_valid_s)
             except ValueError as error:
                 if not plan.archive:
-                    raise ValueError(f"{error} Alternatively, {fix}") from None
+                    purpose = "" if preferred == wanted else " Preflight selected this version to match the other hosts."
+                    raise ValueError(f"{error}{purpose} Alternatively, {fix}") from None
                 Display().warning(f"{self._task_vars.get('inventory_hostname')} uses {kind}_archive instead of a package. {error}")
         return self._unpack(kind, wanted, plan)
 

@@ -14,7 +14,7 @@ def cluster(uids, configured=0, sharing="", mounting="", blocked=""):
     probes = {}
     for host, uid in zip("abcd", uids, strict=False):
         wanted = {"spark_uid": {"kind": "user", "name": "spark", "id": configured}}
-        needs[host] = {"accounts": wanted, "shared_directories": ["/warehouse"] if host in sharing else []}
+        needs[host] = {"accounts": wanted, "security": {"account": {}}, "shared_directories": ["/warehouse"] if host in sharing else []}
         facts = {
             "ids": {} if uid is None else {"spark_uid": uid},
             "holders": {"spark_uid": "polkitd"} if host in blocked else {},
@@ -54,6 +54,15 @@ def test_the_id_of_a_host_outside_the_shared_directory_does_not_matter():
 def test_a_configured_id_that_another_account_has_is_an_error():
     (problem,) = accounts.evaluate(*cluster([None, None], 600, blocked="b"))
     assert not problem.warning and "polkitd on b" in problem.problem
+
+
+def test_a_default_id_must_not_collide_with_a_configured_one():
+    needs, probes = cluster([None])
+    needs["a"]["security"]["account"] = {"name": "spark-master", "id": 377}
+    needs["a"]["accounts"]["spark_gid"] = {"kind": "group", "name": "spark", "id": 378}
+    needs["a"]["accounts"]["spark_submit_gid"] = {"kind": "group", "name": "spark-submit", "id": 0}
+    errors = [(problem.variable, problem.value) for problem in accounts.evaluate(needs, probes) if not problem.warning]
+    assert errors == [("spark_uid", "377"), ("spark_submit_gid", "378")]
 
 
 def test_the_probe_reads_ids_holders_and_network_mounts(tmp_path):

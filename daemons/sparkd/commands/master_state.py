@@ -18,7 +18,7 @@ from .common import Failure, UsageError, add_patience, parser, plain, print_json
 
 FORGET_EPILOG = """After ZooKeeper has lost its data, a master waits for all masters that it has recorded. If one of them stays absent,
 queued drivers become UNKNOWN. Run this command on each remaining master after you have removed a master permanently.
-No restart is needed. A master that takes part in the election is recorded again."""
+No restart is needed. A master that takes part in the election is recorded again when the election changes."""
 RESET_EPILOG = """This command deletes the records of all drivers and applications. To keep a copy, first run `sparkd records export`.
   1. Stop all masters and workers. ZooKeeper must keep running.
   2. Run this command on each master, and `sparkd reset-worker` on each worker.
@@ -58,7 +58,7 @@ def reset_master(argv: list[str]) -> int:
     record = snapshot_files.read_record(settings.state_dir)
     if record.cluster_id and record.cluster_id != args.cluster_id:
         raise Failure(f"--cluster-id {args.cluster_id}: this master belongs to cluster {record.cluster_id}; pass that id to delete it")
-    asyncio.run(run_in_session(settings, args.patience, lambda bridge, place: _delete_cluster(bridge, place, args.cluster_id)))
+    asyncio.run(run_in_session(settings, args.patience, lambda bridge, location: _delete_cluster(bridge, location, args.cluster_id)))
     snapshot_files.SnapshotFiles(settings.state_dir, record.place).reset()
     print("the master was reset; reset all other masters and all workers before you start a master")
     return 0
@@ -88,18 +88,19 @@ def _listed(urls: Iterable[str]) -> str:
     return ", ".join(sorted(urls)) or "none"
 
 
-async def _delete_cluster(bridge: Bridge, place: layout.StoreLocation, cluster_id: str) -> None:
-    if await bridge.exists(place.election) and layout.election_order(await bridge.children(place.election)):
+async def _delete_cluster(bridge: Bridge, location: layout.StoreLocation, cluster_id: str) -> None:
+    if await bridge.exists(location.election) and layout.election_order(await bridge.children(location.election)):
         raise Failure("a master is using this state store; stop all masters first")
-    if raw := await bridge.data(place.cluster):
+    raw = await bridge.data(location.cluster)
+    if raw:
         try:
             stored_id = epoch.decode(raw).cluster_id
         except epoch.BadCluster as error:
-            raise Failure(f"{place.cluster} in ZooKeeper: {error}; repair it with `sparkd epoch carry --replace`") from None
+            raise Failure(f"{location.cluster} in ZooKeeper: {error}; repair it with `sparkd epoch carry --replace`") from None
         if stored_id != cluster_id:
             raise Failure(f"--cluster-id {cluster_id}: the state store belongs to cluster {stored_id}; check the id and the configuration")
     # The id is deleted last, so that a new cluster cannot inherit the records that an interrupted command has left.
-    for path in (place.records, place.set_aside, place.commit, place.cluster):
+    for path in (location.records, location.set_aside, location.commit, location.cluster):
         if await bridge.exists(path):
             await _delete_tree(bridge, path)
 

@@ -180,7 +180,9 @@ _UNKNOWN_PACKAGE = (
 )
 _UNREAD_REPOSITORY = (
     "Failed to fetch",  # apt-get
+    "GPG error",  # apt-get
     "Failed to download metadata",  # dnf
+    "Ignoring repositories",  # dnf
     "Skipping repository",  # zypper
 )
 

@@ -22,6 +22,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
 ByHost = Mapping[str, Mapping[str, Any]]
 #: Some programs treat larger ids as negative numbers.
 MAX_ID = 2**31 - 1
+#: The kernel's id for unmapped accounts, and -1 as a 16-bit number.
+RESERVED_IDS = (65534, 65535)
 
 
 @dataclass(frozen=True)
@@ -41,22 +43,8 @@ def check(inventory: Inventory) -> Iterator[Problem]:
     for account in account_ids.ALL:
         for value, hosts in inventory.by_value(account.variable, inventory.spark_hosts()):
             number = as_int(value) or 0
-            if not 0 <= number <= MAX_ID:
+            if not 0 <= number <= MAX_ID or number in RESERVED_IDS:
                 yield Problem(hosts, account.variable, str(number), "This is not a valid id.", "use an id from 100 to 999.")
-            elif number and (other := _variable_with_same_id(inventory, hosts[0], account, number)):
-                problem = f"{other} gives this id to another {account.kind}."
-                yield Problem(hosts, account.variable, str(number), problem, f"set {account.variable} and {other} to different ids.")
-
-
-def _variable_with_same_id(inventory: Inventory, host: str, account: AccountId, number: int) -> str:
-    """Return the variable of a secure cluster's additional account that has the id `number`, or an empty string."""
-    if not as_bool(inventory.get(host, "cluster_secure")):
-        return ""
-    if as_int(inventory.get(host, "spark_master_uid")) == number:
-        return "spark_master_uid"
-    if account is SPARK_GID and as_int(inventory.get(host, SUBMIT_GID.variable)) == number:
-        return SUBMIT_GID.variable
-    return ""
 
 
 def request(inventory: Inventory, host: str) -> dict[str, WantedAccount]:
@@ -98,12 +86,31 @@ def select(needs: ByHost, probes: ByHost) -> dict[str, int]:
 
 def evaluate(needs: ByHost, probes: ByHost) -> Iterator[Problem]:
     """Yield the accounts whose ids differ from the inventory's, or differ between hosts where that matters."""
+    yield from _collisions(needs, probes)
     for account in account_ids.ALL:
         hosts = _host_accounts(account, needs, probes)
         if any(host.configured_id for host in hosts):
             yield from _compare_with_inventory(account, hosts)
         else:
             yield from _compare_hosts(account, hosts)
+
+
+def _collisions(needs: ByHost, probes: ByHost) -> Iterator[Problem]:
+    """Yield the missing accounts whose selected id is also that of the masters' account or of the cluster's other group."""
+    selected = select(needs, probes)
+    for account in account_ids.ALL:
+        number = selected[account.variable]
+        new_hosts = [host for host in _host_accounts(account, needs, probes) if host.existing_id is None]
+        if not number or not new_hosts:
+            continue
+        if any(needs[host.host]["security"]["account"].get("id") == number for host in new_hosts):
+            other = "spark_master_uid"
+        elif account is SUBMIT_GID and selected[SPARK_GID.variable] == number:
+            other = SPARK_GID.variable
+        else:
+            continue
+        problem = f"{other} gives this id to another {account.kind}."
+        yield Problem(_names(new_hosts), account.variable, str(number), problem, f"set {account.variable} and {other} to different ids.")
 
 
 def _host_accounts(account: AccountId, needs: ByHost, probes: ByHost) -> list[HostAccount]:

@@ -17,7 +17,7 @@ _spark_connect_secure_files: ["{{ cluster_connect_token_file }}", "{{ _spark_con
 # A file that the server can read, and that changes with the TLS proxy's key.
 _spark_connect_key_version: "{{ cluster_tls_dir ~ '/expiry.json' if cluster_option.spark_separate_users else cluster_host_web_key }}"
 _spark_connect_watched: >-
-  {{ [_spark_connect_unit_file, spark_conf_dir ~ '/spark-env.sh', spark_home ~ '/RELEASE'] + _spark_connect_sources + cluster_jvm_files
+  {{ [_spark_connect_unit_file, spark_conf_dir ~ '/spark-env.sh', spark_home ~ '/RELEASE', cluster_spark_java] + _spark_connect_sources
      + ([cluster_packages_dir ~ '/python3'] if cluster_option.spark_python_packages else [])
      + (_spark_connect_secure_files + [_spark_connect_key_version, cluster_web_trust_store] if cluster_option.cluster_secure else []) }}
 

@@ -5,7 +5,7 @@ _spark_history_stamp: "/run/{{ _spark_history_name }}/started-with"
 # The history server's properties may contain secrets. They go into this file, because every user can read command lines and unit files.
 _spark_history_options_file: "{{ spark_conf_dir }}/history.opts"
 _spark_history_watched: >-
-  {{ [_spark_history_unit_file, _spark_history_options_file, spark_conf_dir ~ '/spark-env.sh', spark_home ~ '/RELEASE'] + cluster_jvm_files
+  {{ [_spark_history_unit_file, _spark_history_options_file, spark_conf_dir ~ '/spark-env.sh', spark_home ~ '/RELEASE', cluster_spark_java]
      + ([spark_conf_dir ~ '/spark-defaults.conf'] if cluster_option.spark_connectors and not cluster_event_log_path else [])
      + ([cluster_host_key_store, cluster_web_trust_store] if cluster_option.cluster_secure else []) }}
 _spark_history_cleaner: >-

@@ -12,7 +12,7 @@ _spark_master_watched: >-
         + [spark_conf_dir ~ '/.master-defaults']
         + ([cluster_web_ca, cluster_master_web_key] if cluster_option.cluster_secure else [])
         + ([cluster_zookeeper_ca, cluster_master_zookeeper_key] if cluster_zookeeper_tls_properties else [])
-        if spark_daemons == 'sparkd' else [spark_home ~ '/RELEASE'] + cluster_jvm_files) }}
+        if spark_daemons == 'sparkd' else [spark_home ~ '/RELEASE', cluster_spark_java]) }}
 # The unit writes the recovery mode of the running master to this file.
 _spark_master_mode_file: "/run/{{ _spark_master_name }}/recovery-mode"
 _spark_master_pages: "{{ cluster_masters | spark_ha.standalone.endpoints(hostvars, 'spark_master_webui_port') }}"

@@ -4,7 +4,7 @@ _spark_shuffle_unit_file: "/etc/systemd/system/{{ cluster_unit_shuffle }}"
 _spark_shuffle_stamp: "/run/{{ _spark_shuffle_name }}/started-with"
 _spark_shuffle_source: "{{ spark_conf_dir }}/PerAppShuffle.java"
 _spark_shuffle_watched: >-
-  {{ [_spark_shuffle_unit_file, spark_conf_dir ~ '/spark-env.sh', spark_home ~ '/RELEASE'] + cluster_jvm_files
+  {{ [_spark_shuffle_unit_file, spark_conf_dir ~ '/spark-env.sh', spark_home ~ '/RELEASE', cluster_spark_java]
      + ([_spark_shuffle_source] if cluster_option.spark_separate_users else []) }}
 _spark_shuffle_main: >-
   {{ ['org.codehaus.janino.SimpleCompiler', _spark_shuffle_source, 'PerAppShuffle', cluster_shuffle_secrets_dir]

@@ -5,7 +5,7 @@ _spark_worker_stamp: "/run/{{ _spark_worker_name }}/started-with"
 _spark_worker_watched: >-
   {{ [_spark_worker_unit_file, spark_conf_dir ~ '/spark-env.sh', spark_home ~ '/RELEASE']
      + ([sparkd_home ~ '/.artifact.sha256', cluster_sparkd_secret, spark_conf_dir ~ '/.worker-defaults']
-        if spark_daemons == 'sparkd' else cluster_jvm_files)
+        if spark_daemons == 'sparkd' else [cluster_spark_java])
      + ([cluster_web_ca, cluster_host_web_key] if cluster_option.cluster_secure else []) }}
 
 # Worker options are set in the worker's systemd unit (SPARK_HA_OPTS). A change to the shared spark-env.sh would also restart the masters.

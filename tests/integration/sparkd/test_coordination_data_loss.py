@@ -16,6 +16,7 @@ from sparkd.coordination import backup, backup_io, records
 from sparkd.coordination.zookeeper import bootstrap as founding
 from sparkd.coordination.zookeeper.client import Bridge, NotConnected
 from sparkd.coordination.zookeeper.engine import LOST_S, ZookeeperEngine
+from sparkd.coordination.zookeeper.snapshot_files import read_record
 from sparkd.settings import RecoverySettings
 from sparkd.util.clock import wall_ms
 
@@ -218,6 +219,17 @@ async def test_queued_drivers_survive_a_data_loss_after_a_removed_master_was_for
         await asyncio.to_thread(masters.lose_all)
         await masters.a.wait_for("elected", 2)
         assert contents(await masters.a.engine.load()) == [("driver", "d", {"state": "SUBMITTED"})]
+
+
+async def test_a_running_master_is_not_forgotten(zookeeper, tmp_path):
+    (tmp_path / "a").mkdir()
+    async with Masters(zookeeper, tmp_path) as masters:
+        await masters.a.store("r1", ("driver", "d", {"state": "SUBMITTED"}))
+        await until(lambda: len(masters.a.engine.masters()) == 2, "the leader has recorded the standby")
+        assert await masters.command(masters.a, "forget-master", masters.b.address.url) == 0
+        await masters.b.engine.close()
+        await until(lambda: len(masters.a.engine.masters()) == 1, "the standby has left the election")
+        assert read_record(tmp_path / "a").masters == {masters.b.address.url}
 
 
 async def test_reset_master_deletes_only_the_named_and_stopped_cluster(zookeeper, tmp_path):

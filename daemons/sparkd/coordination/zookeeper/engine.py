@@ -562,11 +562,13 @@ class ZookeeperEngine(LeasedEngine[ZooKeeperTerm]):
 
     def _update_masters(self, line: list[str]) -> None:
         """Record the masters in the election and report a change of leader."""
+        # This includes the masters that have just left, in case `sparkd forget-master` named one while it was still running.
+        participants = [master.url for master in self._masters.values() if master and master != self._me]
         self._queue = tuple(line)
         self._masters = {name: master for name, master in self._masters.items() if name in line}
         if self._masters.keys() != self._observed_latches:  # An idle leader must not wait for a busy disk.
             self._observed_latches = set(self._masters)
-            self._snapshot_files.observe(master.url for master in self.masters() if master != self._me)
+            self._snapshot_files.observe(participants)
         leader = self._masters.get(line[0]) if line else None
         if self._bridge is not None:
             # Connect a standby to a ZooKeeper server that is not on the leader's host. Otherwise, if that host dies, the standby loses its

@@ -190,10 +190,8 @@ cluster_java_home: >-
      or cluster_java_fits | spark_ha.standalone.packaged_java_home(
           ansible_facts['distribution'], ansible_facts['distribution_major_version'], ansible_facts['architecture']) }}
 
-# Spark's JVM services restart when one of these files changes. Each build of Java has another bin/java.
-cluster_jvm_files:
-  - "{{ cluster_unit_variables.spark_environment.JAVA_HOME | default(cluster_java_home, true) }}/bin/java"
-  - "{{ spark_conf_dir }}/java-opts"
+# Spark's JVM services restart when this file changes. Each build of Java has another bin/java.
+cluster_spark_java: "{{ cluster_unit_variables.spark_environment.JAVA_HOME | default(cluster_java_home, true) }}/bin/java"
 
 # The Python that this project uses on a host. The role python creates this link.
 cluster_python: /opt/spark-ha/python3
