@@ -511,6 +511,15 @@ argument_specs:
         description: Directory of an offline bundle that playbooks/bundle.yml wrote. If set, the controller downloads nothing.
         type: str
         default: ""
+      spark_forget_masters:
+        description: >-
+          Permanently removed masters, as their cluster_address with an optional port. The other masters no longer wait for these masters
+          after ZooKeeper has lost its data (sparkd only). Set it with -e for one run.
+        type: list
+        elements: str
+      spark_forget_recovery_mount:
+        description: A mount point of spark_recovery_directory that you have removed on purpose. Set it with -e for one run.
+        type: str
       cluster_repeat_checks:
         description: >-
           Repeat the network test, the verification and the check of the S3 locations on unchanged hosts. Set it with -e for one run.

@@ -7,5 +7,3 @@ spark_master_fencing: true # Remove the latch of a dead master, and hand over le
 spark_master_fence_delay_s: 2.0 # Seconds between the leader's death and the removal of its latch.
 spark_master_fence_timeout_s: 6.0 # Timeout in seconds for removing a latch. After a timeout, the latch remains until its session expires.
 spark_master_handover_timeout_s: 8.0 # Seconds that a planned stop waits for a standby to become ALIVE.
-spark_forget_masters: [] # Permanently removed masters, as their cluster_address with an optional port.
-spark_forget_recovery_mount: "" # A mount point of spark_recovery_directory that you have removed on purpose. Set it with -e for one run.

@@ -39,15 +39,6 @@ argument_specs:
         description: Seconds that a planned stop waits for a standby to become ALIVE.
         type: float
         default: 8.0
-      spark_forget_masters:
-        description: >-
-          Permanently removed masters, as their cluster_address with an optional port. The other masters no longer wait for these masters
-          after ZooKeeper has lost its data (sparkd only). Set it with -e for one run.
-        type: list
-        elements: str
-      spark_forget_recovery_mount:
-        description: A mount point of spark_recovery_directory that you have removed on purpose. Set it with -e for one run.
-        type: str
   start:
     short_description: Start the stopped masters
     options: *options
