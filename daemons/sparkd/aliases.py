@@ -15,6 +15,7 @@ from typing import Any
 
 #: Former module path -> current module path.
 MODULES = {
+    "client.packing": "client.projects.packing",
     "client_access": "client.access",
     "clock": "util.clock",
     "config_files": "config.files",
@@ -129,6 +130,7 @@ _SCHEDULING_PASS = {"schedule": "core.scheduling.queue_scheduling:schedule", "ru
 #: Current module path -> {former name: current name}. A name that moved to another module is written "module:name".
 NAMES: dict[str, dict[str, str]] = {
     "client.access": {"who_reads": "read_access_hint", "who_knows_masters": "master_address_hint"},
+    "client.projects.packing": {"project_files": "client.projects.files:project_files"},
     "client.proxy": {"Passed": "UpstreamResponse"},
     "commands.common": {"Usage": "UsageError", "say": "print_stderr", "client_of": "create_client"},
     "commands.demo": {"Teller": "StepPrinter"},

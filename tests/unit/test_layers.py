@@ -1,6 +1,7 @@
 """A package imports only from the layers below its own."""
 
 import ast
+import graphlib
 from importlib.util import resolve_name
 from pathlib import Path
 
@@ -63,3 +64,11 @@ def test_imports_point_to_lower_layers(directory, package, layers):
 def test_only_the_drills_import_from_the_drills():
     users = {path for path, name in imports("plugins", PLUGINS) if name.startswith("module_utils.drills")}
     assert {path for path in users if not path.parts[1].startswith("drill")} == set()
+
+
+def test_the_client_has_no_import_cycle():
+    graph = {}
+    for path, name in imports("daemons/sparkd/client", "sparkd.client"):
+        graph.setdefault(".".join(path.with_suffix("").parts), set()).update((name, name.rpartition(".")[0]))
+        assert path.parts[0] != "projects" or name.startswith("projects."), f"{path} imports {name}"
+    graphlib.TopologicalSorter(graph).prepare()

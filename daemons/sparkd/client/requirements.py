@@ -1,17 +1,33 @@
-"""Builds the packages of `--requirements`. The package `projects` does the work."""
+"""Builds the packages of `--requirements`, and converts the errors of the package `projects`, which does the work."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+import contextlib
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
 from .. import pip_config
-from .projects import sources
-from .projects.building import Build
-from .projects.platforms import Platform, target
-from .projects.tools import Tools
+from .projects import building, platforms
+from .projects.cache import open_cache
+from .projects.errors import BuildError
+from .projects.platforms import Platform
+from .projects.values import Request
+from .rest import ClientError
 
-__all__ = ["build", "build_for", "pip_settings", "target"]
+
+@contextlib.contextmanager
+def as_client_error() -> Iterator[None]:
+    """Convert a BuildError into the ClientError that the public API raises."""
+    try:
+        yield
+    except BuildError as error:
+        raise ClientError(str(error)) from None
+
+
+def target(pythons: Mapping[str, str]) -> tuple[str, str]:
+    """Return the workers' Python version and uv's name for their platform. Raises ClientError."""
+    with as_client_error():
+        return platforms.target(pythons)
 
 
 def pip_settings(listing: str, environ: Mapping[str, str]) -> dict[str, str]:
@@ -22,14 +38,14 @@ def pip_settings(listing: str, environ: Mapping[str, str]) -> dict[str, str]:
 
 def build(requirements: Path, pythons: Mapping[str, str], notice: Callable[[str], None]) -> tuple[Path, str]:
     """Return the archive of a requirements file and its SHA-256 hash. Raises ClientError, OSError."""
-    archive = build_for(requirements, Platform(*target(pythons)), notice)
+    with as_client_error():
+        archive = build_for(requirements, Platform(*target(pythons)), notice)
     return archive, archive.name.split(".")[1]
 
 
 def build_for(requirements: Path, platform: Platform, notice: Callable[[str], None]) -> Path:
-    """Return the archive of a requirements file. Relative paths in the file start at its directory. Raises ClientError, OSError."""
+    """Return the archive of a requirements file. Relative paths in the file start at its directory. Raises BuildError, OSError."""
     directory = requirements.parent.resolve()
-    if not sources.is_lock(requirements) and (unused := sources.locks(directory)):
-        notice(f"warning: {unused[0]} is not used, so the job may get other versions. To use it, replace --requirements with --project.")
-    with Tools(platform, directory, notice) as tools:
-        return Build(tools, directory / requirements.name, sources.Selection(), is_project=False).run()
+    request = Request(directory, directory / requirements.name, packages_only=True)
+    with open_cache(platform) as cache:
+        return building.build(request, platform, cache, notice).archive

@@ -21,16 +21,13 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from ..config.files import FileProblem, secret
 from ..config.values import endpoint, token_key
 from ..util.http_headers import USER_HEADER
 from ..util.tls import client_context
 from .connections import TLS_REQUIRED, TlsConnections, requires_tls, routed, tls_advice
-
-if TYPE_CHECKING:
-    from .uploads import Uploads
 
 PREFIX = "/sparkd/v1"
 REST_PORT = 6066
@@ -75,6 +72,13 @@ class Refused(ClientError):
 
 class Cancelled(ClientError):
     """The caller cancelled a request before any master could have executed it."""
+
+
+class Uploader(Protocol):
+    """The interface through which `Client.submit` uses an `Uploads` object."""
+
+    def post(self, client: Client, description: Mapping[str, object], request_id: str, cancelled: Callable[[], bool] | None) -> Any:
+        """Submit a driver with its files, and return the leader's response."""
 
 
 class Token:
@@ -464,7 +468,7 @@ class Client:
         request_id: str,
         on_existing: Callable[[str, int | None], None] | None = None,
         cancelled: Callable[[], bool] | None = None,
-        uploads: Uploads | None = None,
+        uploads: Uploader | None = None,
     ) -> str:
         """Submit a driver and return its id. Repeating a request id does not create a second driver.
 
@@ -472,7 +476,7 @@ class Client:
         on_existing: called if the leader reports that the request id was used before. Its arguments are the existing driver's id, and its
         submission time in Unix milliseconds or None.
         cancelled: checked before each attempt. If it returns true and the submission cannot have been stored, Cancelled is raised.
-        uploads: local files that the masters store for the driver.
+        uploads: an `Uploads` object with the local files that the masters store for the driver.
         """
         try:
             if uploads is not None:

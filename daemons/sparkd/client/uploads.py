@@ -61,10 +61,10 @@ class Uploads(contextlib.ExitStack):
 
     def working_dir(self, directory: str | Path, outputs: Collection[str] = ()) -> None:
         """Upload a directory as the driver's working directory, without the relative paths `outputs`. Call this before `file`."""
-        from . import packing
+        from .projects.files import project_files
 
         root = self._set_root(directory)
-        self._add_directory(root, packing.project_files(root, self._notice, outputs))
+        self._add_directory(root, project_files(root, self._notice, outputs))
 
     def project(
         self,
@@ -82,21 +82,26 @@ class Uploads(contextlib.ExitStack):
         requirements: replaces the project's own dependency file.
         program: the job's command, which is then validated, or the path of its .py file, whose directory becomes importable.
         """
-        from . import packing
-        from .projects import layout, platforms, sources, tools
+        from .projects import building, files, layout
+        from .projects.cache import open_cache
+        from .projects.manifests import Selection
+        from .projects.platforms import Platform
+        from .projects.values import Request
+        from .requirements import as_client_error
 
         root = self._set_root(directory)
         script = (root / program).resolve() if program.endswith(".py") else None
         source = Path(requirements).parent.resolve() / Path(requirements).name if requirements else None
-        with tools.Tools(platforms.Platform.of(self._cluster), root.resolve(), self._notice) as build:
-            archive, installed = layout.build(build, source, sources.Selection(tuple(extras), tuple(groups)), script)
-            files = packing.Files(root, self._notice, outputs, as_git=True)
-            files.found |= layout.added_files(build, installed, files.found, files.is_barred, script)
-            files.report()
+        options = Request(root.resolve(), source, Selection(tuple(extras), tuple(groups)), script)
+        with as_client_error(), open_cache(Platform.of(self._cluster)) as cache:
+            build = building.build(options, cache.platform, cache, self._notice)
+            selected = files.Files(root, self._notice, outputs, as_git=True)
+            selected.found |= layout.added_files(build, selected, script, cache, self._notice)
+            selected.report()
             if program:
-                layout.check_command(program, files.found, archive)
-            self._add_directory(root, files.found)
-        self._add_packages("dependencies", archive)
+                layout.check_command(program, selected.found, build.archive)
+            self._add_directory(root, selected.found)
+        self._add_packages("dependencies", build.archive)
         return layout.START
 
     def _set_root(self, directory: str | Path) -> Path:
@@ -108,7 +113,7 @@ class Uploads(contextlib.ExitStack):
     def _add_directory(self, root: Path, files: dict[str, Path]) -> None:
         import tempfile
 
-        from . import packing
+        from .projects import packing
 
         self._names = files
         self._count([(path.stat().st_size, name) for name, path in self._names.items() if not name.endswith("/")])
@@ -137,9 +142,11 @@ class Uploads(contextlib.ExitStack):
     def requirements(self, path: str | Path) -> None:
         """Build the packages of a requirements file for the workers' platform, and upload them. This needs the package uv."""
         from .projects.platforms import Platform
-        from .requirements import build_for
+        from .requirements import as_client_error, build_for
 
-        self._add_packages(Path(path).name, build_for(Path(path), Platform.of(self._cluster), self._notice))
+        with as_client_error():
+            archive = build_for(Path(path), Platform.of(self._cluster), self._notice)
+        self._add_packages(Path(path).name, archive)
 
     def _add_packages(self, name: str, archive: Path) -> None:
         self._count([(archive.stat().st_size, f"the packages of {name}")])

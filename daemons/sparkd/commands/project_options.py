@@ -72,7 +72,7 @@ def _expanded(text: str, known: Mapping[str, str]) -> str:
 def _read(path: str) -> dict[str, str]:
     from dotenv.parser import parse_stream
 
-    from ..client.packing import read_text
+    from ..client.projects.documents import read_text
 
     if not Path(path).exists():
         raise UsageError(f"--env-file {path}: there is no such file")

@@ -14,8 +14,7 @@ from pathlib import Path
 
 from wheels import wheel
 
-from sparkd.client.projects.platforms import Platform
-from sparkd.client.projects.tools import Tools
+from sparkd import pip_config
 from sparkd.commands import submit
 from sparkd.core.values import DriverDescription, Upload
 from sparkd.processes.launching import staging
@@ -31,8 +30,8 @@ def tree(root, files):
     return root
 
 
-def run(*command, cwd=None):
-    done = subprocess.run(command, cwd=cwd, capture_output=True, text=True)
+def run(*command, cwd=None, env=None):
+    done = subprocess.run(command, cwd=cwd, env=env, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr + done.stdout
     return done.stdout.strip()
 
@@ -91,8 +90,10 @@ class Laptop:
             wheel(self.top / "indexes" / index / name, name, version, **options)
 
     def tool(self, *command):
-        with Tools(Platform.of(self.cluster), self.root, print) as tools:
-            tools.uv("run the tool", "tool run", *command)
+        """Run a tool from the index that this machine's pip uses."""
+        pip = pip_config.read(os.environ, "install")
+        variables = {"UV_SYSTEM_CERTS": "true", **pip_config.uv_variables(pip), **os.environ}
+        run(UV, "tool", "run", *pip_config.uv_options(pip), *command, env=variables | pip_config.certificates(pip, os.environ, self.top))
 
     def write(self, files):
         tree(self.root, files)

@@ -1,13 +1,31 @@
-"""Turns a Python project into files that the workers can run.
+"""Turns a Python project into files that the workers can run. Start with `building.build`, which shows the steps.
 
-platforms   the workers' Python, architecture and glibc (no I/O)
-tools       runs uv, Poetry and Pipenv
-sources     finds the file that lists a project's dependencies
-locks       reads lock files
-resolving   resolves all other files
-pylock      the format that locks and resolving return
-installing  installs packages into a cached archive, and builds source directories
-building    combines these steps, and checks the result
-layout      adds the installed project to its uploaded directory
-job_site    runs in each Python process of the job, and job_start starts the driver; both are uploaded
+The steps, each of which returns an immutable value:
+
+finding       selects the dependency file                  -> Project
+reading       reads that file and the project's metadata   -> Dependencies
+resolving     selects the versions and their files         -> Resolution
+installing    installs them for the workers' platform      -> Installation
+packing       writes the archive into the cache            -> Path
+
+`values` defines these types, and `checks` validates them. `files` selects the project's own files, and `layout` adds the built project.
+
+The file formats:
+
+locks               the table of lock formats, each of which has a reader lock_NAME.py
+manifests           pyproject.toml, uv.toml, setup.py, setup.cfg and a script's inline metadata
+requirements_file   pip's format
+pylock              packages and their files, in the format that uv resolves to and installs from
+documents, urls     text, TOML and URLs
+
+The environment of a build:
+
+platforms   the workers' Python, architecture and glibc
+indexes     the index settings and logins
+tools       runs uv, Poetry and Pipenv; `errors` explains their failures
+uv_resolver runs `uv pip compile`, and prefers wheels and the last versions
+cache       cached and temporary files
+
+job_site.py and job_start.py are uploaded, and run in the job. This package imports nothing from the rest of `client`. Its functions raise
+BuildError and OSError.
 """

@@ -1,75 +1,133 @@
-"""Installs packages for the workers' platform, and caches their archive by the files that it was made from."""
+"""Step 4: installs packages for the workers' platform, and builds source directories."""
 
 from __future__ import annotations
 
+import email
 import re
 import zipfile
 from collections.abc import Iterable, Mapping, Sequence
 from importlib.metadata import Distribution, PathDistribution
 from pathlib import Path
 
-from .. import packing
-from ..rest import ClientError
+from packaging.requirements import Requirement
+
 from . import pylock
+from .cache import sha256
+from .errors import COMPILED, BuildError
+from .platforms import PROVIDED, Platform
 from .pylock import Package
-from .tools import COMPILED, NO_COMPILER, Tools, sha256
+from .requirements_file import parse_requirements
+from .tools import WITHOUT_COMPILER, Tools
+from .values import BuiltDirectory, Installation, Project, Resolution
+
+#: In these files, uv records where and when it installed a package. They would make equal packages give different archives.
+_VOLATILE_FILE = re.compile(r"\.lock|[^/]*\.dist-info/(uv_\w+|direct_url)\.json")
+#: The start of a script that names the client's interpreter. uv writes the second form for a path with spaces.
+_SHEBANG = re.compile(rb"\A#!(.*python.*|/bin/sh\n'''exec'.*\n' ''')")
+_COMPILED_FILE = re.compile(r"\.(so(\.\d+)*|dylib|pyd)$")
 
 
-def files_of(directory: Path) -> dict[str, Path]:
-    """Return the installed files by name, without uv's records of where and when it installed them."""
-    volatile = r"\.lock|[^/]*\.dist-info/(uv_\w+|direct_url)\.json"
-    found = {path.relative_to(directory).as_posix(): path for path in sorted(directory.rglob("*")) if path.is_file()}
-    return {name: path for name, path in found.items() if not re.fullmatch(volatile, name)}
+def install(project: Project, resolution: Resolution, already_built: Sequence[BuiltDirectory], tools: Tools) -> Installation:
+    """Build the source directories, and install the other packages unless the cache has their archive."""
+    needed = [package for package in resolution.packages if package.name not in PROVIDED]
+    built = _build_directories(needed, already_built, tools)
+    packages = [package for package in needed if not package.select("directory")]
+    built_files: dict[str, Path] = {}
+    if project.packages_only:  # With --project, `layout` adds these files to the uploaded directory instead.
+        for directory in built:
+            built_files |= list_files(directory.installed)
+    key = _archive_key(packages, built_files, tools)
+    cached_archive = tools.cache.find_archive(key)
+    if cached_archive:
+        return Installation(key, built, cached_archive=cached_archive)
+    files = _install_packages(project.source_name, packages, tools) | built_files
+    return Installation(key, built, files=tuple(files.items()))
+
+
+def _build_directories(packages: Iterable[Package], already_built: Sequence[BuiltDirectory], tools: Tools) -> tuple[BuiltDirectory, ...]:
+    built = {directory.source: directory for directory in already_built}
+    for package in packages:
+        for location in package.select("directory"):
+            source = Path(location.path, location.subdirectory).resolve()
+            if source not in built:
+                built[source] = build_directory(source, tools)
+    return tuple(built.values())
+
+
+def build_directory(source: Path, tools: Tools) -> BuiltDirectory:
+    """Build and install the current code of a source directory."""
+    output = tools.cache.scratch()
+    options = ["--wheel", f"--python={tools.python}", f"--out-dir={output}", str(source)]
+    tools.uv(f"build {source}", "build", options, variables=WITHOUT_COMPILER | tools.setuptools_variables())
+    wheel = next(output.glob("*.whl"))
+    _reject_compiled(distributions(wheel))
+    return BuiltDirectory(source, _run_install(str(source), ["--no-cache", "--no-config", str(wheel)], tools))
+
+
+def _local_files(package: Package) -> list[Path]:
+    return [Path(location.path) for location in package.locations if location.path and Path(location.path).is_file()]
+
+
+def _archive_key(packages: Sequence[Package], built_files: Mapping[str, Path], tools: Tools) -> str:
+    """Return the cache key. It includes the content of local files, which can change without a new version."""
+    paths = [path for package in packages for path in _local_files(package)]
+    digests = [sha256(path) for path in (*paths, *built_files.values())]
+    return tools.cache.entry(pylock.render_without_logins(packages), list(built_files), digests).name
+
+
+def _install_packages(source_name: str, packages: Sequence[Package], tools: Tools) -> dict[str, Path]:
+    if not packages:
+        return {}
+    count = "1 package" if len(packages) == 1 else f"{len(packages)} packages"
+    tools.notice(f"Building {source_name} for {tools.platform}: {count}")
+    lock = tools.cache.write_temporary("pylock.toml", pylock.render(packages))
+    refresh = [f"--refresh-package={package.name}" for package in packages if _local_files(package)]
+    target = _run_install(source_name, [f"--requirement={lock}", *refresh], tools)
+    built_here = [package for package in distributions(target) if package.read_text("uv_build.json")]
+    _reject_compiled(built_here)
+    return list_files(target)
+
+
+def _run_install(name: str, arguments: Sequence[str], tools: Tools) -> Path:
+    """Install into a new directory, remove the references to this machine, and return the directory."""
+    target = tools.cache.scratch()
+    tools.uv_for_workers(f"install {name}", "pip install", [f"--target={target}", "--link-mode=copy", "--no-deps", *arguments])
+    for script in filter(Path.is_file, target.glob("bin/*")):
+        script.write_bytes(_SHEBANG.sub(b"#!/usr/bin/env python3", script.read_bytes()))
+    for record in target.glob("*.dist-info/RECORD"):
+        rows = record.read_text("utf-8").splitlines(keepends=True)
+        record.write_text("".join(row for row in rows if not _VOLATILE_FILE.fullmatch(row.partition(",")[0])), "utf-8")
+    return target
+
+
+def _reject_compiled(packages: Iterable[Distribution]) -> None:
+    for package in packages:
+        compiled = [file for file in package.files or () if _COMPILED_FILE.search(file.name)]
+        tags = email.message_from_string(package.read_text("WHEEL") or "").get_all("Tag", ())
+        if compiled and not any(tag.endswith("-any") for tag in tags):
+            raise BuildError(f"{package.name} {package.version} has compiled code ({compiled[0]}). {COMPILED}")
+
+
+def list_files(directory: Path) -> dict[str, Path]:
+    """Return the installed files to upload, by name."""
+    files = {}
+    for path in sorted(directory.rglob("*")):
+        name = path.relative_to(directory).as_posix()
+        if path.is_file() and not _VOLATILE_FILE.fullmatch(name):
+            files[name] = path
+    return files
 
 
 def distributions(location: Path) -> list[Distribution]:
     """Return the packages in a directory or an archive."""
     top = location if location.is_dir() else zipfile.Path(location)
-    return [PathDistribution(each) for each in top.iterdir() if each.name.endswith(".dist-info")]
+    return [PathDistribution(entry) for entry in top.iterdir() if entry.name.endswith(".dist-info")]
 
 
-def _install(tools: Tools, what: str, *arguments: str) -> Path:
-    target = tools.scratch()
-    tools.for_workers(f"install {what}", "install", f"--target={target}", "--link-mode=copy", "--no-deps", *arguments)
-    for script in filter(Path.is_file, target.glob("bin/*")):  # The first line names the client's interpreter.
-        script.write_bytes(re.sub(rb"\A#!(.*python.*|/bin/sh\n'''exec'.*\n' ''')", b"#!/usr/bin/env python3", script.read_bytes()))
-    for record in target.glob("*.dist-info/RECORD"):
-        record.write_bytes(re.sub(rb"(?m)^.*-info/(uv_\w+|direct_url)\.json,.*\n", b"", record.read_bytes()))
-    return target
-
-
-def _reject_compiled(built: Iterable[Distribution]) -> None:
-    for package in built:
-        compiled = [file for file in package.files or () if re.search(r"\.(so(\.\d+)*|dylib|pyd)$", file.name)]
-        if compiled and not re.search(r"(?m)^Tag: .*-any$", package.read_text("WHEEL") or ""):
-            raise ClientError(f"{package.name} {package.version} has compiled code ({compiled[0]}). {COMPILED}")
-
-
-def source_directory(tools: Tools, directory: Path) -> Path:
-    """Build and install a directory's current code, and return the installation's directory. Raises ClientError, OSError."""
-    wheels, variables = tools.scratch(), {"CC": NO_COMPILER, "CXX": NO_COMPILER, **tools.outside_project()}
-    options = ["--wheel", f"--python={tools.python}", f"--out-dir={wheels}", str(directory)]
-    tools.uv(f"build {directory}", "build", *options, stdin="", indexes=True, **variables)
-    wheel = next(wheels.glob("*.whl"))
-    _reject_compiled(distributions(wheel))
-    return _install(tools, str(directory), "--no-cache", "--no-config", str(wheel))
-
-
-def archive(tools: Tools, name: str, packages: Sequence[Package], more: Mapping[str, Path]) -> Path:
-    """Return an archive with the packages and the files `more`. Its name is KEY.SHA256.zip. Raises ClientError, OSError."""
-    local = {at["path"]: each["name"] for each in packages for at in pylock.locations(each) if Path(at.get("path", "")).is_file()}
-    key = tools.cached(pylock.text(packages), [*more], [sha256(Path(path)) for path in (*local, *more.values())]).name
-    found = next(tools.cache.glob(f"{key}.*.zip"), None)
-    if found is None:
-        files = {}
-        if packages:
-            tools.notice(f"Building {name} for {tools.platform}: {len(packages)} package{'s' * (len(packages) > 1)}")
-            lock = tools.write("pylock.toml", pylock.with_logins(pylock.text(packages), tools.logins))
-            target = _install(tools, name, f"--requirement={lock}", *(f"--refresh-package={each}" for each in local.values()))
-            _reject_compiled(each for each in distributions(target) if each.read_text("uv_build.json"))
-            files = files_of(target)
-        with (packed := tools.scratch() / "packages.zip").open("wb") as file:
-            packing.pack({**files, **more}, file)
-        found = packed.replace(tools.cache / f"{key}.{sha256(packed)}.zip")
-    found.touch()
-    return found
+def read_requirements(archive: Path, built: Iterable[BuiltDirectory], platform: Platform) -> tuple[Requirement, ...]:
+    """Return what the installed packages require on the workers."""
+    texts: list[str] = []
+    for location in (archive, *(directory.installed for directory in built)):
+        for package in distributions(location):
+            texts += package.requires or ()
+    return platform.select(parse_requirements(texts))

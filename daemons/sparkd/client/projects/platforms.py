@@ -2,30 +2,38 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from packaging.markers import Marker
+from packaging.requirements import Requirement
 from packaging.specifiers import SpecifierSet
 from packaging.version import Version
 
-from ..rest import ClientError
+from .errors import BuildError
 
 #: The workers' Spark provides these packages.
 PROVIDED = ("pyspark", "pyspark-client", "pyspark-connect", "py4j")
 #: The glibc 2 versions for which uv has a manylinux target.
 GLIBC_MINORS = (17, 28, *range(31, 41))
+#: No minor version of Python or Spark has had this many patch versions.
+_PATCH_LIMIT = 50
+
+
+def allows_minor(versions: SpecifierSet, minor: str) -> bool:
+    """Return whether a range includes any patch version of a minor version such as 3.11."""
+    return any(versions.filter(f"{minor}.{patch}" for patch in range(_PATCH_LIMIT)))
 
 
 def target(pythons: Mapping[str, str]) -> tuple[str, str]:
-    """Return the Python version and uv's platform name. `pythons` maps each worker platform to one of its hosts. Raises ClientError."""
+    """Return the Python version and uv's platform name. `pythons` maps each worker platform to one of its hosts. Raises BuildError."""
     if not pythons:
-        raise ClientError("Cannot build the requirements, because no worker has reported its Python. Start a current sparkd worker.")
+        raise BuildError("Cannot build the requirements, because no worker has reported its Python. Start a current sparkd worker.")
     platforms = [text.split() for text in pythons]
     if len({(version, machine) for version, machine, _ in platforms}) > 1:
         listed = ", ".join(f"{host} has Python {' on '.join(text.split()[:2])}" for text, host in sorted(pythons.items()))
-        raise ClientError(f"Cannot build the requirements, because the workers differ: {listed}. Use spark_python_packages instead.")
+        raise BuildError(f"Cannot build the requirements, because the workers differ: {listed}. Use spark_python_packages instead.")
     oldest = min(int(glibc.split(".")[1]) for _, _, glibc in platforms)
     return platforms[0][0], f"{platforms[0][1]}-manylinux_2_{max(minor for minor in GLIBC_MINORS if minor <= max(oldest, 17))}"
 
@@ -40,7 +48,7 @@ class Platform:
 
     @classmethod
     def of(cls, cluster: Mapping[str, Any]) -> Platform:
-        """Return the platform for the leader's response to GET /uploads. Raises ClientError."""
+        """Return the platform for the leader's response to GET /uploads. Raises BuildError."""
         minor, name = target(cluster["pythons"])
         return cls(min(cluster.get("python_versions") or [minor], key=Version), name, tuple(cluster.get("spark_versions", ())))
 
@@ -55,13 +63,34 @@ class Platform:
 
     def may_satisfy(self, requires_python: str) -> bool:
         """Return whether the workers' Python is in a range. An unknown patch version may be any."""
-        versions = [f"{self.minor}.{patch}" for patch in range(50)] if self.python == self.minor else [self.python]
-        return any(SpecifierSet(requires_python).filter(versions))
+        versions = SpecifierSet(requires_python)
+        return allows_minor(versions, self.minor) if self.python == self.minor else versions.contains(self.python, prereleases=True)
 
-    def matches(self, marker: Marker | str | None, **selection: Any) -> bool:
+    def matches(self, marker: Marker | str | None, **selection: str | frozenset[str]) -> bool:
         """Return whether an environment marker holds on the workers. `selection` sets extra, extras or dependency_groups."""
-        full = f"{self.python}.0" if self.python == self.minor else self.python
-        values = {"python_version": self.minor, "python_full_version": full, "implementation_version": full, "os_name": "posix"}
-        values |= {"sys_platform": "linux", "platform_system": "Linux", "platform_machine": self.name.partition("-")[0]}
-        values |= {"implementation_name": "cpython", "platform_python_implementation": "CPython", "platform_release": "0"}
-        return not marker or Marker(str(marker)).evaluate(values | selection)
+        if not marker:
+            return True
+        full_version = f"{self.python}.0" if self.python == self.minor else self.python
+        environment = {
+            "implementation_name": "cpython",
+            "implementation_version": full_version,
+            "os_name": "posix",
+            "platform_machine": self.name.partition("-")[0],
+            "platform_python_implementation": "CPython",
+            "platform_release": "0",
+            "platform_system": "Linux",
+            "python_full_version": full_version,
+            "python_version": self.minor,
+            "sys_platform": "linux",
+        }
+        return Marker(str(marker)).evaluate({**environment, **selection})
+
+    def select(self, requirements: Iterable[Requirement], extras: Iterable[str] = ()) -> tuple[Requirement, ...]:
+        """Return the requirements that apply to the workers, without their markers."""
+        selected = []
+        for requirement in requirements:
+            if any(self.matches(requirement.marker, extra=extra) for extra in ("", *extras)):
+                unconditional = Requirement(str(requirement))
+                unconditional.marker = None
+                selected.append(unconditional)
+        return tuple(selected)

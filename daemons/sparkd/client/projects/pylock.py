@@ -1,80 +1,127 @@
-"""Reads and writes the entries of a pylock.toml (PEP 751), the format into which all dependency files are converted."""
+"""Packages and their files, and their notation in a pylock.toml (PEP 751). uv resolves to this format, and installs from it."""
 
 from __future__ import annotations
 
 import json
 import os
-import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
-from urllib.parse import unquote, urlsplit
+from typing import Literal, get_args
 
 from packaging.utils import canonicalize_name
 
-from ..rest import ClientError
+from . import urls
+from .documents import Table, read_toml
 
-Package = dict[str, Any]
-_SOURCES = ("sdist", "archive", "directory", "vcs")
-
-
-def locations(package: Package) -> list[dict[str, Any]]:
-    """Return the tables of a package that have a URL or a path."""
-    return [*package.get("wheels", ()), *(package[key] for key in _SOURCES if key in package)]
+#: The keys under which a pylock.toml lists a package's locations.
+Kind = Literal["wheels", "sdist", "archive", "directory", "vcs"]
 
 
-def entries(packages: Iterable[Package], base: Path) -> list[Package]:
-    """Return packages with absolute paths, and with only the fields that select their files. Relative paths start at `base`."""
-    found = []
-    for package in packages:
-        found.append({key: package[key] for key in ("version", "wheels", *_SOURCES) if key in package})
-        found[-1]["name"] = canonicalize_name(package["name"])
-        for location in locations(package):
-            location.pop("upload-time", None)
-            if location.get("url", "").startswith("file:") and "vcs" not in package:
-                location["path"] = unquote(urlsplit(location.pop("url")).path)
-            if "path" in location:
-                location["path"] = os.path.normpath(base / location["path"])
-    return found
+@dataclass(frozen=True)
+class Location:
+    """A file, a directory or a repository that provides a package. It has a URL or an absolute path."""
+
+    kind: Kind
+    url: str
+    path: str
+    name: str
+    subdirectory: str
+    #: Pairs of an algorithm and a digest.
+    hashes: tuple[tuple[str, str], ...]
+    vcs_type: str
+    requested_revision: str
+    commit_id: str
+
+    @property
+    def file_name(self) -> str:
+        """The name of the wheel or the archive."""
+        return self.name or Path(self.path or urls.path_of(self.url)).name
 
 
-def _value(value: object) -> str:
-    if isinstance(value, Mapping):
-        return "{" + ", ".join(f'"{key}" = {_value(each)}' for key, each in value.items()) + "}"
-    return f"[{', '.join(map(_value, value))}]" if isinstance(value, list) else json.dumps(value, ensure_ascii=False)
+@dataclass(frozen=True)
+class Package:
+    """One version of a package. The name is normalized. A source directory may have no version."""
+
+    name: str
+    version: str
+    locations: tuple[Location, ...] = ()
+
+    def select(self, *kinds: Kind) -> tuple[Location, ...]:
+        """Return the locations of these kinds."""
+        return tuple(location for location in self.locations if location.kind in kinds)
+
+    def map_urls(self, convert: Callable[[str], str]) -> Package:
+        """Return the package with converted URLs."""
+        return replace(self, locations=tuple(replace(location, url=convert(location.url)) for location in self.locations))
 
 
-def text(packages: Iterable[Package]) -> str:
+def read(path: Path) -> tuple[Package, ...]:
+    """Return all packages of a pylock.toml, regardless of their markers. A missing file is empty."""
+    return tuple(parse_package(entry, path.parent) for entry in read_toml(path).tables("packages"))
+
+
+def parse_package(entry: Table, base: Path) -> Package:
+    """Return the package of an entry whose relative paths start at `base`."""
+    locations = []
+    for kind in get_args(Kind):
+        tables = entry.tables(kind) if kind == "wheels" else [entry.table(kind)]
+        locations += [_parse_location(kind, table, base) for table in tables if table.content]
+    return Package(canonicalize_name(entry.text("name")), entry.text("version"), tuple(locations))
+
+
+def _parse_location(kind: Kind, table: Table, base: Path) -> Location:
+    url = table.text("url")
+    path = table.text("path")
+    if url.startswith("file:") and kind != "vcs":
+        path = urls.path_of(url)
+        url = ""
+    return Location(
+        kind=kind,
+        url=url,
+        path=os.path.normpath(base / path) if path or table.has("path") else "",
+        name=table.text("name"),
+        subdirectory=table.text("subdirectory"),
+        hashes=tuple((algorithm, table.text(f"hashes.{algorithm}")) for algorithm in table.names("hashes")),
+        vcs_type=table.text("type"),
+        requested_revision=table.text("requested-revision"),
+        commit_id=table.text("commit-id"),
+    )
+
+
+def render(packages: Iterable[Package]) -> str:
     """Return a pylock.toml with these packages."""
-    return f'lock-version = "1.0"\ncreated-by = "sparkd"\npackages = {_value(list(packages))}\n'
-
-
-def with_logins(lock: str, logins: Iterable[str]) -> str:
-    """Restore the logins that uv omits from a lock. Each URL gets the login of the most similar URL in `logins` with the same host."""
-    known = {re.sub("//[^/]*@", "//", url, count=1): urlsplit(url).netloc for url in logins}
-
-    def restore(url: re.Match[str]) -> str:
-        same_host = (each for each in known if f"{each}/".startswith(f"{url[1]}{url[2]}/"))
-        best = max(same_host, key=lambda each: len(os.path.commonprefix([each, url[0]])), default="")  # noqa: RUF071 These are URLs.
-        return url[1] + known.get(best, url[2]) + url[3]
-
-    return re.sub(r'(?<=")(https?://)([^/"]+)([^"]*)', restore, lock)
-
-
-def keep_hashed(packages: Iterable[Package], requirements: str, source: str) -> None:
-    """Remove the files that the --hash options in `requirements` do not allow. Raises ClientError if a package has no file left."""
-    allowed: dict[str, set[str]] = {}
-    for first, rest in re.findall(r"(?m)^[ \t]*(\S+)(.*)", requirements):
-        file = unquote(re.split("[#?;]", first)[0]).rpartition("/")[2]  # A line may have only a path or a URL.
-        for key in (file, canonicalize_name(re.split(r"[^\w.-]", first)[0])):
-            allowed.setdefault(key, set()).update(re.findall(r"--hash[=\s]+sha256:(\w+)", rest))
+    lines = _render_fields({"lock-version": "1.0", "created-by": "sparkd"})
+    entries = []
     for package in packages:
-        files = [Path(at.get("path") or unquote(urlsplit(at["url"]).path)).name for at in locations(package)]
-        if hashes := {digest for key in (package["name"], *files) for digest in allowed.get(key, ())}:
-            package["wheels"] = [each for each in package.get("wheels", ()) if each["hashes"].get("sha256") in hashes]
-            for key in package.keys() & {"wheels", "sdist", "archive"}:
-                if not package[key] or (key != "wheels" and package[key]["hashes"].get("sha256") not in hashes):
-                    del package[key]
-            if not locations(package):
-                about = f"No file of {package['name']} {package.get('version', '')} for the workers has a hash that {source} lists."
-                raise ClientError(f"{about} Check the package index, or lock the project again.")
+        entries += ["[[packages]]", *_render_fields({"name": package.name, "version": package.version})]
+        for location in package.locations:
+            entries += _render_location(location)
+    return "\n".join(lines + (entries or ["packages = []"])) + "\n"
+
+
+def render_without_logins(packages: Iterable[Package]) -> str:
+    """Return a pylock.toml that may be stored."""
+    return render(package.map_urls(urls.remove_login) for package in packages)
+
+
+def _render_location(location: Location) -> list[str]:
+    header = "[[packages.wheels]]" if location.kind == "wheels" else f"[packages.{location.kind}]"
+    fields = {
+        "url": location.url,
+        "path": location.path,
+        "name": location.name,
+        "subdirectory": location.subdirectory,
+        "type": location.vcs_type,
+        "requested-revision": location.requested_revision,
+        "commit-id": location.commit_id,
+    }
+    lines = [header, *_render_fields(fields)]
+    if location.kind not in ("directory", "vcs"):
+        lines += [f"[packages.{location.kind}.hashes]", *_render_fields(dict(location.hashes))]
+    return lines
+
+
+def _render_fields(fields: dict[str, str]) -> list[str]:
+    """Return a line for each field that has a value. TOML accepts JSON's notation of strings."""
+    return [f"{json.dumps(key)} = {json.dumps(value, ensure_ascii=False)}" for key, value in fields.items() if value]

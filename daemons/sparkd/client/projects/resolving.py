@@ -1,91 +1,139 @@
-"""Resolves requirements with uv. Every submission resolves again, because the same text can name changed files."""
+"""Step 3: selects the version and the files of each package. `uv_resolver` runs uv for this step."""
 
 from __future__ import annotations
 
-import contextlib
-import os
-import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from pathlib import Path
 
-from ...pip_config import INDEX_SETTINGS
-from ...secret_keys import redact_urls
-from . import pylock, sources
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
+
+from . import checks, pylock, urls, uv_resolver
+from .errors import BuildError, ToolError
 from .platforms import PROVIDED
 from .pylock import Package
-from .tools import UNREACHABLE, ToolError, Tools
+from .requirements_file import Line
+from .tools import Tools
+from .values import Dependencies, Locked, Pin, Project, Resolution, Unlocked
 
 
-def _compile(
-    tools: Tools, name: str, arguments: Sequence[str], stdin: str, preferred: Sequence[Package] = (), **variables: str
-) -> list[Package]:
-    """Return the packages that `uv pip compile` selects for the files in `arguments` and the lines in `stdin`. Raises ToolError."""
-    output = tools.write("pylock.toml", pylock.text(preferred))
-    options = [*arguments, "-", f"--output-file={output}", "--generate-hashes", "--no-universal"]
-    tools.for_workers(f"resolve {name}", "compile", *options, stdin=stdin, **variables, **tools.outside_project())
-    omitted = output.read_text("utf-8").partition("excluded from the output:")[2].replace("#", "").split()
-    if omitted := [each for each in omitted if each not in PROVIDED]:
-        tools.notice(f"warning: uv's setting no-emit-package leaves out {', '.join(omitted)}. To ignore it, set UV_NO_CONFIG=1.")
-    return pylock.entries(sources.toml(output).get("packages", ()), output.parent)
+def resolve(project: Project, dependencies: Dependencies, tools: Tools, with_spark_extras: bool = False) -> Resolution:
+    """Return the packages to install. PySpark's extras are resolved if the project names one, or with `with_spark_extras`."""
+    listed = dependencies.listed
+    if isinstance(listed, Locked):
+        packages = listed.packages + _resolve_pins(project, listed.pins, tools)
+        with_spark_extras = True
+    else:
+        with_spark_extras = with_spark_extras or has_spark_extras(dependencies.direct + listed.declared)
+        packages = _resolve_unlocked(project, listed, dependencies.direct, tools, with_spark_extras)
+    return Resolution(_restore_logins(packages, dependencies, tools), covers_spark_extras=with_spark_extras)
 
 
-def _record(tools: Tools, *key: object) -> Path:
-    """Return the file for the last result with this key and the current index settings."""
-    variables = sorted(item for item in os.environ.items() if re.match("UV_.*(INDEX|LINKS)", item[0]) and "PASSWORD" not in item[0])
-    return tools.cached(redact_urls(repr((variables, [tools.pip.get(name) for name in INDEX_SETTINGS]))), tools.directory, key)
+def has_spark_extras(requirements: Iterable[Requirement]) -> bool:
+    """Return whether a requirement names an extra of PySpark, as pyspark[sql] does."""
+    return any(each.extras and canonicalize_name(each.name) in PROVIDED for each in requirements)
 
 
-def _stored(tools: Tools, record: Path, packages: list[Package]) -> list[Package]:
-    tools.write("record", re.sub(r'(https?://)[^/"]*@', r"\1", pylock.text(packages))).replace(record)
+def _resolve_pins(project: Project, pins: Sequence[Pin], tools: Tools) -> tuple[Package, ...]:
+    """Find the files of locked versions on their indexes. The configured index replaces the public index."""
+    packages = []
+    lines_by_indexes: dict[tuple[str, ...], list[Line]] = {}
+    for pin in pins:
+        requirement = pin.line.requirement
+        if pin.line.name in PROVIDED and requirement and requirement.specifier:
+            # Only the version is needed, for the comparison with the cluster's Spark.
+            packages.append(Package(pin.line.name, next(iter(requirement.specifier)).version))
+        else:
+            private_indexes = tuple(url for url in pin.indexes if not urls.is_public_index(url))
+            lines_by_indexes.setdefault(private_indexes, []).append(pin.line)
+    for indexes, lines in lines_by_indexes.items():
+        packages += _find_pinned_files(project.source.name, lines, indexes, tools)
+    return tuple(packages)
+
+
+def _find_pinned_files(source_name: str, lines: Sequence[Line], indexes: Sequence[str], tools: Tools) -> tuple[Package, ...]:
+    """Return the files that have the locked hashes, and cache the result. `indexes` precede the configured indexes."""
+    text = "".join(f"{line.text}\n" for line in lines)
+    entry = uv_resolver.cache_entry(tools, text, " ".join(indexes))
+    variables = {"UV_INDEX": " ".join(indexes), "UV_INDEX_STRATEGY": "unsafe-first-match"} if indexes else {}
+    query = uv_resolver.Query(source_name, ("--no-deps",), text)
+    candidates = pylock.read(entry) or uv_resolver.run(query, tools, variables=variables)
+    packages = _apply_hashes(candidates, lines, source_name)
+    tools.cache.store(entry, pylock.render_without_logins(packages))
     return packages
 
 
-def pinned(tools: Tools, name: str, lines: str, indexes: str) -> list[Package]:
-    """Return the files of a lock's requirements. `indexes` precede the configured indexes. Raises ClientError."""
-    record = _record(tools, lines, indexes)
-    variables = {"UV_INDEX": indexes, "UV_INDEX_STRATEGY": "unsafe-first-match"} if indexes else {}
-    packages = sources.toml(record).get("packages") or _compile(tools, name, ["--no-deps"], lines, (), **variables)
-    pylock.keep_hashed(packages, lines, name)
-    return _stored(tools, record, packages)
+def _resolve_unlocked(
+    project: Project, source: Unlocked, direct: Sequence[Requirement], tools: Tools, with_spark_extras: bool
+) -> tuple[Package, ...]:
+    """Resolve the source, and then add the project's direct requirements that it lacks and the packages of PySpark's extras."""
+    packages = _resolve_source(project, source, [], tools)
+    added = []
+    if not project.packages_only:
+        names = {*PROVIDED, *(package.name for package in packages)}
+        added = [str(each) for each in direct if canonicalize_name(each.name) not in names]
+    if added:
+        packages = _resolve_source(project, source, added, tools)
+    if not with_spark_extras:
+        return packages
 
-
-def resolve(tools: Tools, name: str, arguments: Sequence[str], stdin: str, key: object, with_spark: bool = False) -> list[Package]:
-    """Return the packages for `_compile`, with wheels wherever a wheel satisfies the requirement. Raises ToolError.
-
-    Packages from an index keep their versions while `key` is unchanged. Without `with_spark`, PySpark's large source is not downloaded.
-    """
-    record = _record(tools, key, stdin, with_spark)
-    previous = sources.toml(record).get("packages", [])
-    local = [each for each in previous if "vcs" in each or "archive" in each or any("path" in at for at in pylock.locations(each))]
-    excludes = tools.write("excludes.txt", "py4j" if with_spark else "\n".join(PROVIDED))
-    options = [*arguments, f"--excludes={excludes.as_uri()}", *(f"--refresh-package={each['name']}" for each in local)]
-
-    def attempt(*wheels_only: str) -> list[Package]:
-        binary = [f"--only-binary={each}" for each in wheels_only]
-        return _compile(tools, name, [*options, *binary], stdin, [each for each in previous if each not in local])
-
-    def allowing_sources(*wheels_only: str) -> list[Package]:
-        try:
-            found = attempt(*wheels_only)
-        except ToolError as error:
-            if (failed := re.search(r"Failed to [a-z ]*build `([\w.-]+)==", error.output)) and failed[1] not in wheels_only:
-                with contextlib.suppress(ToolError):
-                    return allowing_sources(*wheels_only, failed[1])
-            raise
-        tried = {*PROVIDED, *(each["name"] for each in previous if not each.get("wheels"))}
-        while source := next((each["name"] for each in found if "sdist" in each and not (each.get("wheels") or each["name"] in tried)), ""):
-            tried.add(source)
-            with contextlib.suppress(ToolError):
-                found, wheels_only = attempt(*wheels_only, source), (*wheels_only, source)
-        return found
-
+    tools.notice("Resolving the packages of PySpark's extras. The first time, uv downloads PySpark to read its metadata.")
+    added += [str(each) for each in direct if canonicalize_name(each.name) in PROVIDED]
+    if project.packages_only:  # The extras must not change the versions of the other packages.
+        added += [f"{package.name}=={package.version}" for package in packages if package.select("wheels")]
     try:
-        packages = allowing_sources() if with_spark else attempt(":all:")
+        return _resolve_source(project, source, added, tools, with_spark=True)
     except ToolError as error:
-        is_unreachable = re.search(UNREACHABLE, error.output)
-        if is_unreachable and previous:
-            tools.notice(f"warning: A package source is unreachable, so {name} has the versions of the last submission.")
-        elif is_unreachable or with_spark:
-            raise
-        packages = previous if is_unreachable else allowing_sources()
-    return _stored(tools, record, packages)
+        problem = f"The packages of PySpark's extras are not installed. List them in {project.source_name} instead. {error}"
+        checks.reject_or_warn(project, tools, problem)
+        return packages
+
+
+def _resolve_source(
+    project: Project, source: Unlocked, added: Sequence[str], tools: Tools, with_spark: bool = False
+) -> tuple[Package, ...]:
+    stdin = "\n".join([source.stdin, *added])
+    if not source.arguments and not stdin.strip():
+        return ()
+    query = uv_resolver.Query(project.source_name, source.arguments, stdin)
+    packages = uv_resolver.select_versions(query, source.fingerprint, tools, with_spark)
+    return _apply_hashes(packages, project.requirements_file.lines, project.source_name)
+
+
+def _apply_hashes(packages: Iterable[Package], lines: Iterable[Line], source_name: str) -> tuple[Package, ...]:
+    """Return the packages without the files that the --hash options exclude."""
+    digests: dict[str, set[str]] = {}
+    for line in lines:
+        key = line.name or Path(urls.path_of(line.location)).name.partition("[")[0]
+        digests.setdefault(key, set()).update(each.removeprefix("sha256:") for each in line.hashes if each.startswith("sha256:"))
+    verified = []
+    for package in packages:
+        allowed = set(digests.get(package.name, ()))
+        for location in package.locations:
+            allowed.update(digests.get(location.file_name, ()))
+        verified.append(_keep_files(package, allowed, source_name) if allowed else package)
+    return tuple(verified)
+
+
+def _keep_files(package: Package, digests: set[str], source_name: str) -> Package:
+    files = tuple(location for location in package.locations if dict(location.hashes).get("sha256") in digests)
+    locations = files + package.select("directory", "vcs")
+    if not locations:
+        raise BuildError(
+            f"No file of {package.name} {package.version} for the workers has a hash that {source_name} lists. "
+            "Check the package index, or lock the project again."
+        )
+    return replace(package, locations=locations)
+
+
+def _restore_logins(packages: Iterable[Package], dependencies: Dependencies, tools: Tools) -> tuple[Package, ...]:
+    """Add the logins to the URLs of the files, because uv and the cache omit them."""
+    locations = [each.url for each in dependencies.direct if each.url]
+    if isinstance(dependencies.listed, Locked):
+        for pin in dependencies.listed.pins:
+            locations += [pin.line.location, *pin.indexes]
+    else:
+        locations += [each.url for each in dependencies.listed.declared if each.url]
+    logins = tools.indexes.logins + urls.select_logins(dict.fromkeys(locations))
+    return tuple(package.map_urls(lambda url: urls.add_login(url, logins)) for package in packages)

@@ -1,18 +1,17 @@
-"""Selects the files of a project, and packs them so that equal content gives an equal archive."""
+"""Selects the files of a project."""
 
 from __future__ import annotations
 
 import os
 import re
 import shutil
-import stat
 import subprocess
-import zipfile
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection
 from pathlib import Path
-from typing import IO
 
 from pathspec import GitIgnoreSpec
+
+from .documents import read_text
 
 #: Later files take precedence, so `!NAME` in .sparkdignore uploads a file that git ignores.
 IGNORE_FILES = (".gitignore", ".sparkdignore")
@@ -21,7 +20,6 @@ NEVER = frozenset((".git", ".hg", ".svn", "__pycache__"))
 ENVIRONMENT_MARKERS = ("pyvenv.cfg", "conda-meta")
 #: Matches the files of development tools, which the list of ignored files omits.
 CLUTTER = re.compile(r"(\.egg-info/|\.(mypy|pytest|ruff)_cache/.*|\.idea/|\.vscode/|\.DS_Store|\.pyc)$")
-UTF_16 = (b"\xff\xfe", b"\xfe\xff")
 
 Rules = list[tuple[Path, GitIgnoreSpec]]
 
@@ -33,12 +31,6 @@ def _is_valid(pattern: str) -> bool:
     except (ValueError, re.error):
         return False
     return True
-
-
-def read_text(path: Path) -> str:
-    """Return the text of a file in UTF-8 or UTF-16, with Unix line ends. Raises OSError."""
-    raw = path.read_bytes()
-    return re.sub(r"\r\n?", "\n", raw.decode("utf-16" if raw[:2] in UTF_16 else "utf-8-sig", "replace"))
 
 
 def _verdict(path: Path, suffix: str, rules: Rules) -> bool | None:
@@ -152,18 +144,3 @@ def project_files(root: Path, notice: Callable[[str], None], outputs: Collection
     files = Files(root, notice, outputs)
     files.report()
     return files.found
-
-
-def pack(files: Mapping[str, Path], target: IO[bytes]) -> None:
-    """Write a zip archive without times or owners. Raises OSError."""
-    with zipfile.ZipFile(target, "w") as archive:
-        for name, path in sorted(files.items()):
-            entry, status = zipfile.ZipInfo(name), path.stat()
-            entry.external_attr = (stat.S_IFMT(status.st_mode) | (0o755 if status.st_mode & stat.S_IXUSR else 0o644)) << 16
-            if name.endswith("/"):
-                archive.writestr(entry, b"")
-                continue
-            entry.file_size, entry.compress_type = status.st_size, zipfile.ZIP_DEFLATED
-            entry._compresslevel = 1  # type: ignore[attr-defined]  # The default level takes three times as long.
-            with path.open("rb") as source, archive.open(entry, "w") as packed:
-                shutil.copyfileobj(source, packed)

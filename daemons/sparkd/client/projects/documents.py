@@ -1,0 +1,88 @@
+"""Reads the text and TOML files of a project."""
+
+from __future__ import annotations
+
+import codecs
+import re
+import tomllib
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from .errors import BuildError
+
+#: PEP 723 defines the block of a script's inline metadata by a regular expression.
+_SCRIPT_BLOCK = re.compile(r"(?m)^# /// script\n((?:#.*\n)+?)# ///$")
+
+
+@dataclass(frozen=True)
+class Table:
+    """Typed access to a TOML table or a JSON object by dotted names. A value that is missing or has another type is empty."""
+
+    content: Mapping[str, object]
+
+    def get(self, name: str) -> object:
+        """Return a value of any type, or None."""
+        if name in self.content:  # The name of a package or a group can contain dots.
+            return self.content[name]
+        first, dot, rest = name.partition(".")
+        return self.table(first).get(rest) if dot else None
+
+    def has(self, name: str) -> bool:
+        """Return whether a name has a value."""
+        return self.get(name) is not None
+
+    def text(self, name: str) -> str:
+        """Return a string."""
+        value = self.get(name)
+        return value if isinstance(value, str) else ""
+
+    def texts(self, name: str) -> tuple[str, ...]:
+        """Return the strings of an array."""
+        return tuple(item for item in self._array(name) if isinstance(item, str))
+
+    def table(self, name: str) -> Table:
+        """Return a table."""
+        value = self.get(name)
+        return Table(value if isinstance(value, dict) else {})
+
+    def tables(self, name: str) -> tuple[Table, ...]:
+        """Return the tables of an array."""
+        return tuple(Table(item) for item in self._array(name) if isinstance(item, dict))
+
+    def names(self, name: str) -> tuple[str, ...]:
+        """Return the keys of a table."""
+        return tuple(self.table(name).content)
+
+    def all_texts(self) -> Iterator[str]:
+        """Yield the strings of this table and of its nested tables."""
+        for name, value in self.content.items():
+            if isinstance(value, str):
+                yield value
+            yield from self.texts(name)
+            for nested in (self.table(name), *self.tables(name)):
+                yield from nested.all_texts()
+
+    def _array(self, name: str) -> list[object]:
+        value = self.get(name)
+        return value if isinstance(value, list) else []
+
+
+def read_text(path: Path) -> str:
+    """Return the text of a file in UTF-8 or UTF-16, with Unix line ends."""
+    raw = path.read_bytes()
+    encoding = "utf-16" if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
+    return raw.decode(encoding, "replace").replace("\r\n", "\n").replace("\r", "\n")
+
+
+def read_toml(path: Path) -> Table:
+    """Return a TOML file or a script's inline metadata. A missing file is empty."""
+    text = read_text(path) if path.is_file() else ""
+    if path.suffix == ".py":
+        block = _SCRIPT_BLOCK.search(text)
+        lines = block[1].splitlines() if block else []
+        text = "\n".join(line.removeprefix("#").removeprefix(" ") for line in lines)
+    try:
+        return Table(tomllib.loads(text))
+    except tomllib.TOMLDecodeError as error:
+        raise BuildError(f"{path} is not valid TOML: {error}. Correct the file.") from None

@@ -1,0 +1,46 @@
+"""Reads poetry.lock. `poetry export` provides the versions, the hashes and the logins, and the lock names each package's index."""
+
+from __future__ import annotations
+
+from packaging.utils import canonicalize_name
+
+from . import requirements_file, urls
+from .documents import read_toml
+from .errors import OutdatedLock, ToolError
+from .platforms import Platform
+from .tools import Tools
+from .values import Locked, Pin, Project
+
+
+def read(project: Project, tools: Tools) -> Locked:
+    """Return the locked versions. A package from a private index gets the URL of that index with its login."""
+    exported = requirements_file.parse(_export(project, tools))
+    logins = tools.indexes.logins + urls.select_logins(exported.locations)
+    indexes: dict[str, tuple[str, ...]] = {}
+    for package in read_toml(project.source).tables("package"):
+        if package.text("source.type") == "legacy":  # This is Poetry's name for any index other than PyPI.
+            indexes[canonicalize_name(package.text("name"))] = (urls.add_login(package.text("source.url"), logins),)
+    return Locked(pins=tuple(Pin(line, indexes.get(line.name, ())) for line in exported.lines if _is_package(line)))
+
+
+def lock_command(_project: Project, _platform: Platform) -> str:
+    """Return the command that writes the lock again."""
+    return "poetry lock"
+
+
+def _is_package(line: requirements_file.Line) -> bool:
+    """Return whether a line has a version or a URL. Poetry also prints options and messages."""
+    return bool(line.name and ("==" in line.text or " @ " in line.text)) or "://" in line.location.partition(" ")[0]
+
+
+def _export(project: Project, tools: Tools) -> str:
+    path = project.source
+    command = ["poetry", "export", "--no-interaction", "--with-credentials"]
+    command += [f"--extras={name}" for name in project.selection.extras]
+    command += [f"--with={name}" for name in project.selection.groups]
+    try:
+        return tools.run_lock_tool(f"read {path}", command, "poetry-plugin-export", [path, path.with_name("pyproject.toml")])
+    except ToolError as error:
+        if "changed significantly" in error.output:
+            raise OutdatedLock(path, "pyproject.toml", lock_command(project, tools.platform)) from None
+        raise

@@ -1,0 +1,60 @@
+"""Reads uv.lock and the lock of a script, which uv exports as a pylock.toml."""
+
+from __future__ import annotations
+
+import contextlib
+import shlex
+import tomllib
+
+from . import urls
+from .documents import Table, read_toml
+from .errors import BuildError, OutdatedLock, ToolError
+from .lock_pylock import select_packages
+from .platforms import Platform
+from .tools import Tools
+from .values import Locked, Project
+
+
+def read(project: Project, tools: Tools) -> Locked:
+    """Return the locked packages that apply to the workers."""
+    lock = read_toml(project.source)
+    environments = lock.texts("supported-markers")
+    if environments and not any(tools.platform.matches(marker) for marker in environments):
+        raise BuildError(f"{project.source} does not cover {tools.platform}. Add Linux to tool.uv.environments, and run `uv lock`.")
+    # This option overrides .python-version, which may name a missing Python.
+    python_option = f"--python={lock.text('requires-python') or tools.python}"
+    _check_current(project, tools, lock, python_option)
+    options = ["--frozen", "--format=pylock.toml", python_option]
+    options += _script_options(project) or ["--no-default-groups"]
+    options += [f"--extra={name}" for name in project.selection.extras]
+    options += [f"--group={name}" for name in project.selection.groups]
+    exported = Table(tomllib.loads(tools.uv(f"read {project.source}", "export", options)))
+    return Locked(packages=select_packages(exported, project.root, project.selection, tools.platform))
+
+
+def lock_command(project: Project, _platform: Platform) -> str:
+    """Return the command that writes the lock again."""
+    return shlex.join(["uv", "lock", *_script_options(project)])
+
+
+def _script_options(project: Project) -> list[str]:
+    return [] if project.source.name == "uv.lock" else [f"--script={project.source.with_suffix('')}"]
+
+
+def _check_current(project: Project, tools: Tools, lock: Table, python_option: str) -> None:
+    """Run `uv lock --check` without pip's indexes, and then with them. A lock is current only for the indexes that it was written with."""
+    purpose = f"check {project.source}"
+    options = ["--check", python_option, *_script_options(project)]
+    # Without pip's indexes, uv may go online only if the lock already uses the public index.
+    is_public = any(urls.is_public_index(package.text("source.registry")) for package in lock.tables("package"))
+    offline = [] if is_public else ["--offline"]
+    with contextlib.suppress(ToolError):
+        tools.uv(purpose, "lock", options + offline, variables=tools.setuptools_variables(), with_pip_indexes=False)
+        return
+    try:
+        tools.uv(purpose, "lock", options, variables=tools.setuptools_variables())
+    except ToolError as error:
+        if "needs to be updated" not in error.output and "No solution found" not in error.output:
+            raise
+        manifest = project.source.stem if _script_options(project) else "pyproject.toml"
+        raise OutdatedLock(project.source, f"{manifest} or uv's index settings", lock_command(project, tools.platform)) from None

@@ -1,0 +1,200 @@
+"""Reads what a project declares in pyproject.toml, uv.toml, setup.py, setup.cfg or a script's inline metadata."""
+
+from __future__ import annotations
+
+import ast
+import configparser
+import re
+from dataclasses import dataclass
+from pathlib import Path
+
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
+
+from . import urls
+from .documents import Table, read_text, read_toml
+from .requirements_file import parse_requirement, parse_requirements
+
+FILE_NAMES = ("pyproject.toml", "setup.py", "setup.cfg")
+_POETRY_CLAUSE = re.compile(r"([<>=!~^]*)\s*(\d[\d.*]*)")
+_PIPFILE_SECTIONS = ("source", "packages", "requires", "scripts", "pipenv")
+
+
+@dataclass(frozen=True)
+class Selection:
+    """Extras and dependency groups, which are installed in addition to the main dependencies."""
+
+    extras: tuple[str, ...] = ()
+    groups: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class Manifest:
+    """The declarations of a project. The defaults describe a directory without a pyproject.toml."""
+
+    name: str = ""
+    #: Whether the project is installed, as opposed to a directory of scripts.
+    is_package: bool = False
+    has_project_table: bool = False
+    dependencies: tuple[str, ...] = ()
+    has_dynamic_dependencies: bool = False
+    #: The alternative ranges of Python versions.
+    python_ranges: tuple[str, ...] = ()
+    #: All extras and groups that a submission can select.
+    optional: Selection = Selection()
+    #: The groups other than dev that `uv run` installs.
+    default_groups: tuple[str, ...] = ()
+    #: The name and the function of each entry point.
+    scripts: tuple[tuple[str, str], ...] = ()
+    has_uv_sources: bool = False
+    uses_poetry: bool = False
+    has_poetry_dependencies: bool = False
+    has_poetry_indexes: bool = False
+    #: The URLs that contain a login.
+    logins: tuple[str, ...] = ()
+
+
+def read(root: Path) -> Manifest:
+    """Read the declarations of the project in a directory."""
+    pyproject = read_toml(root / "pyproject.toml")
+    optional = _read_optional(root, pyproject)
+    default_groups = pyproject.texts("tool.uv.default-groups")
+    if pyproject.text("tool.uv.default-groups") == "all":
+        default_groups = optional.groups
+    scripts = {**pyproject.table("tool.poetry.scripts").content, **pyproject.table("project.scripts").content}
+    return Manifest(
+        name=pyproject.text("project.name"),
+        is_package=_is_package(root, pyproject),
+        has_project_table=pyproject.has("project"),
+        dependencies=pyproject.texts("project.dependencies"),
+        has_dynamic_dependencies="dependencies" in pyproject.texts("project.dynamic"),
+        python_ranges=_python_ranges(pyproject),
+        optional=optional,
+        default_groups=tuple(name for name in default_groups if name != "dev"),
+        scripts=tuple((name, function) for name, function in scripts.items() if isinstance(function, str)),
+        has_uv_sources=bool(pyproject.names("tool.uv.sources")),
+        uses_poetry=bool(pyproject.names("tool.poetry")),
+        has_poetry_dependencies=any(name != "python" for name in pyproject.names("tool.poetry.dependencies")),
+        has_poetry_indexes=bool(pyproject.tables("tool.poetry.source")),
+        logins=find_logins(pyproject),
+    )
+
+
+def _is_package(root: Path, pyproject: Table) -> bool:
+    for switch in ("tool.uv.package", "tool.poetry.package-mode", "tool.pdm.distribution"):
+        value = pyproject.get(switch)
+        if isinstance(value, bool):
+            return value
+    # A script that prepares a database or a machine can also have this name.
+    setup = read_text(root / "setup.py") if (root / "setup.py").is_file() else ""
+    if "setuptools" in setup or "distutils" in setup:
+        return True
+    has_metadata = pyproject.has("project") or pyproject.names("tool.poetry") or (root / "setup.cfg").is_file()
+    has_backend = pyproject.has("build-system") or pyproject.names("tool.setuptools")
+    return bool(has_metadata and has_backend)
+
+
+def _read_optional(root: Path, pyproject: Table) -> Selection:
+    pipfile = read_toml(root / "Pipfile")
+    pylock = read_toml(root / "pylock.toml")
+    extras = {*pyproject.names("project.optional-dependencies"), *pyproject.names("tool.poetry.extras"), *pylock.texts("extras")}
+    groups = {*pyproject.names("dependency-groups"), *pyproject.names("tool.poetry.group"), *pylock.texts("dependency-groups")}
+    if pyproject.get("tool.uv.dev-dependencies") or pyproject.get("tool.poetry.dev-dependencies"):
+        groups.add("dev")
+    for section, packages in pipfile.content.items():
+        if packages and section not in _PIPFILE_SECTIONS:
+            groups.add("dev" if section == "dev-packages" else section)
+    groups -= {"main", *pylock.texts("default-groups")}
+    return Selection(tuple(sorted(extras)), tuple(sorted(groups)))
+
+
+def _python_ranges(pyproject: Table) -> tuple[str, ...]:
+    if pyproject.text("project.requires-python"):
+        return (pyproject.text("project.requires-python"),)
+    alternatives = pyproject.text("tool.poetry.dependencies.python").split("|")
+    return tuple(_convert_poetry_range(text) for text in alternatives if text)
+
+
+def _convert_poetry_range(text: str) -> str:
+    """Return the standard notation for a range such as ^3.11."""
+    clauses = []
+    for operator, version in _POETRY_CLAUSE.findall(text):
+        if operator in ("^", "~"):
+            fixed_parts = version.split(".")[: 1 if operator == "^" else 2]
+            clauses.append(f">={version},=={'.'.join(fixed_parts)}.*")
+        elif operator in ("", "="):
+            clauses.append(f"=={version.removesuffix('.*')}.*")
+        else:
+            clauses.append(operator + version)
+    return ",".join(clauses)
+
+
+def find_logins(document: Table) -> tuple[str, ...]:
+    """Return the URLs with a login that a document has as values or in its requirements."""
+    locations = []
+    for text in document.all_texts():
+        requirement = parse_requirement(text)
+        locations.append(requirement.url if requirement and requirement.url else text)
+    return urls.select_logins(locations)
+
+
+def read_declared(path: Path, selection: Selection) -> tuple[Requirement, ...]:
+    """Return the requirements that a file in FILE_NAMES shows without a build."""
+    if path.name == "setup.py":
+        return parse_requirements(_read_setup_py(path))
+    if path.name == "setup.cfg":
+        return parse_requirements(_read_setup_cfg(path))
+    pyproject = read_toml(path)
+    texts = list(pyproject.texts("project.dependencies"))
+    texts += _expand(pyproject.table("project.optional-dependencies"), selection.extras)
+    texts += _expand(pyproject.table("dependency-groups"), selection.groups)
+    if "dev" in selection.groups:
+        texts += pyproject.texts("tool.uv.dev-dependencies")
+    return parse_requirements(texts)
+
+
+def _expand(groups: Table, selected: tuple[str, ...]) -> list[str]:
+    """Return the requirements of the selected extras or groups, and of the groups that they include."""
+    unread = {canonicalize_name(name): name for name in groups.content}
+    pending = list(selected)
+    texts: list[str] = []
+    while pending:
+        name = unread.pop(canonicalize_name(pending.pop()), "")
+        texts += groups.texts(name)
+        pending += [entry.text("include-group") for entry in groups.tables(name)]
+    return texts
+
+
+def _read_setup_py(path: Path) -> list[str]:
+    """Return the lines of all string literals, because install_requires is often a variable."""
+    try:
+        tree = ast.parse(read_text(path))
+    except (SyntaxError, ValueError):  # The build reports the error.
+        return []
+    literals = [node.value for node in ast.walk(tree) if isinstance(node, ast.Constant) and isinstance(node.value, str)]
+    return "\n".join(literals).splitlines()
+
+
+def _read_setup_cfg(path: Path) -> list[str]:
+    parser = configparser.RawConfigParser(inline_comment_prefixes=("#",))
+    try:
+        parser.read_string(read_text(path))
+    except configparser.Error:  # The build reports the error.
+        return []
+    return parser.get("options", "install_requires", fallback="").splitlines()
+
+
+def read_uv_settings(directory: Path) -> Table:
+    """Return the settings for uv in a directory."""
+    settings = read_toml(directory / "uv.toml")
+    return settings if settings.content else read_toml(directory / "pyproject.toml").table("tool.uv")
+
+
+def is_workspace_member(root: Path, workspace: Path) -> bool:
+    """Return whether the project in `root` belongs to the uv workspace in a parent directory."""
+    settings = read_toml(workspace / "pyproject.toml").table("tool.uv.workspace")
+
+    def is_listed(key: str) -> bool:
+        return any(root in workspace.glob(pattern) for pattern in settings.texts(key) if pattern != ".")
+
+    return is_listed("members") and not is_listed("exclude")

@@ -1,0 +1,165 @@
+"""Parses requirements files as pip does: `packaging` parses a requirement, and `shlex` and `argparse` parse the options.
+
+uv reads the same files to resolve them, and reports invalid lines. This module provides the options and hashes that uv does not apply.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import re
+import shlex
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+from packaging.requirements import InvalidRequirement, Requirement
+from packaging.utils import canonicalize_name
+
+from .documents import read_text
+
+_COMMENT = re.compile(r"(?m)(^|[ \t])#.*")
+_EDITABLE = re.compile(r"^(-e|--editable)[\s=]*")
+_FIRST_OPTION = re.compile(r"^(?=-)|\s(?=--)")
+_NAME_BEFORE_OPERATOR = re.compile(r"(\w[\w.-]*)\s*(\[.*?\])?\s*[<>=!~@(]")
+#: The file name of an archive would also be a valid package name.
+_ARCHIVE_SUFFIXES = (".whl", ".zip", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz", ".tar")
+
+_OPTIONS = argparse.ArgumentParser(add_help=False, allow_abbrev=False, exit_on_error=False)
+_OPTIONS.add_argument("-i", "--index-url", default="")
+_OPTIONS.add_argument("--extra-index-url", action="append", default=[])
+_OPTIONS.add_argument("-f", "--find-links", action="append", default=[])
+_OPTIONS.add_argument("-r", "--requirement", "-c", "--constraint", dest="include", default="")
+_OPTIONS.add_argument("--hash", action="append", default=[])
+
+
+@dataclass(frozen=True)
+class Line:
+    """A logical line. It has a requirement, a location without a package name, or only options."""
+
+    #: The line without a leading -e.
+    text: str
+    is_editable: bool
+    requirement: Requirement | None
+    #: The normalized name of the package, if the line has a name.
+    name: str
+    #: The URL or path of the package, unless the package comes from an index.
+    location: str
+    #: Each hash has the form ALGORITHM:DIGEST.
+    hashes: tuple[str, ...]
+    #: The file of -r or -c.
+    include: str
+    index_url: str
+    extra_index_urls: tuple[str, ...]
+    find_links: tuple[str, ...]
+
+
+@dataclass(frozen=True)
+class RequirementsFile:
+    """The lines of a file and of the local files that it includes, in the order in which pip reads them."""
+
+    lines: tuple[Line, ...] = ()
+    #: The normalized text of these files.
+    text: str = ""
+
+    @property
+    def requirements(self) -> tuple[Requirement, ...]:
+        """The requirements that have a package name."""
+        return tuple(line.requirement for line in self.lines if line.requirement)
+
+    @property
+    def index_url(self) -> str:
+        """The last --index-url."""
+        return next((line.index_url for line in reversed(self.lines) if line.index_url), "")
+
+    @property
+    def locations(self) -> tuple[str, ...]:
+        """All URLs and paths."""
+        locations: list[str] = []
+        for line in self.lines:
+            locations += [line.location, line.include, line.index_url, *line.extra_index_urls, *line.find_links]
+        return tuple(filter(None, locations))
+
+
+def read(path: Path, parents: frozenset[Path] = frozenset()) -> RequirementsFile:
+    """Read a file and the files that it includes. `parents` has the including files, so that a cycle ends."""
+    text = os.path.expandvars(normalize(read_text(path)))
+    lines = []
+    texts = [text]
+    for line in parse(text).lines:
+        lines.append(line)
+        target = path.parent / line.include
+        if line.include and target.is_file() and target.resolve() not in parents:
+            included = read(target, parents | {target.resolve()})
+            lines += included.lines
+            texts.append(included.text)
+    return RequirementsFile(tuple(lines), "\n".join(texts))
+
+
+def normalize(text: str) -> str:
+    """Remove the comments, and join the continued lines."""
+    return _COMMENT.sub("", text).replace("\\\n", " ")
+
+
+def parse(text: str) -> RequirementsFile:
+    """Parse a text without reading the files that it includes."""
+    text = normalize(text)
+    return RequirementsFile(tuple(parse_line(line.strip()) for line in text.splitlines() if line.strip()), text)
+
+
+def parse_line(line: str) -> Line:
+    """Parse a normalized line."""
+    text = _EDITABLE.sub("", line)
+    package = _FIRST_OPTION.split(text)[0]
+    options = _parse_options(text.removeprefix(package))
+    requirement = parse_requirement(package)
+    name, location = _identify(package, requirement)
+    return Line(
+        text=text,
+        is_editable=text != line,
+        requirement=requirement if name else None,
+        name=canonicalize_name(name),
+        location=location,
+        hashes=tuple(options.hash),
+        include=options.include,
+        index_url=options.index_url,
+        extra_index_urls=tuple(options.extra_index_url),
+        find_links=tuple(options.find_links),
+    )
+
+
+def _identify(package: str, requirement: Requirement | None) -> tuple[str, str]:
+    """Return the name and the location of a package. Either can be empty."""
+    if requirement and not requirement.name.endswith(_ARCHIVE_SUFFIXES):
+        return requirement.name, requirement.url or ""
+    # uv repairs some invalid versions and markers, and the hashes of such a line must still apply.
+    if named := _NAME_BEFORE_OPERATOR.match(package):
+        return named[1], ""
+    return "", package.partition(";")[0].strip()
+
+
+def _parse_options(text: str) -> argparse.Namespace:
+    try:
+        words = shlex.split(text)
+    except ValueError:  # Unlike pip, uv accepts a single quotation mark in a path or a password.
+        words = text.split()
+    try:
+        options, remainder = _OPTIONS.parse_known_args(words)
+    except argparse.ArgumentError:  # uv reports the missing value with its file and line.
+        return _OPTIONS.parse_args([])
+    if options.include:  # uv also accepts a file name with unquoted spaces.
+        options.include = " ".join([options.include, *remainder])
+    return options
+
+
+def parse_requirement(text: str) -> Requirement | None:
+    """Return a requirement, or None if the text is not a valid requirement."""
+    try:
+        return Requirement(text.strip())
+    except InvalidRequirement:
+        return None
+
+
+def parse_requirements(texts: Iterable[str]) -> tuple[Requirement, ...]:
+    """Return the valid requirements. The others are no error, because uv accepts some invalid requirements of old packages."""
+    return tuple(filter(None, map(parse_requirement, texts)))

@@ -1,0 +1,60 @@
+"""Examines the URLs of indexes and packages, and removes and restores their logins. No I/O."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable
+from urllib.parse import SplitResult, unquote, urlsplit
+
+PUBLIC_HOSTS = ("pypi.org", "pypi.python.org")
+
+
+def _split(url: str) -> SplitResult:
+    """Return the parts of a URL, which are empty if the URL is invalid. uv reports such a URL without its password."""
+    try:
+        return urlsplit(url)
+    except ValueError:
+        return urlsplit("")
+
+
+def is_url(location: str) -> bool:
+    """Return whether a location is a URL, as opposed to a path."""
+    return bool(_split(location).scheme)
+
+
+def is_public_index(url: str) -> bool:
+    """Return whether a URL belongs to PyPI."""
+    return _split(url).netloc in PUBLIC_HOSTS
+
+
+def path_of(url: str) -> str:
+    """Return the decoded path of a URL."""
+    return unquote(_split(url).path)
+
+
+def select_logins(locations: Iterable[str]) -> tuple[str, ...]:
+    """Return the HTTP URLs that have a login."""
+    candidates = (location.removeprefix("git+") for location in locations)
+    return tuple(url for url in candidates if remove_login(url) != url)
+
+
+def remove_login(url: str) -> str:
+    """Return an HTTP URL without its login. Other URLs are unchanged, because ssh needs the user name."""
+    parts = _split(url)
+    if parts.scheme not in ("http", "https") or "@" not in parts.netloc:
+        return url
+    return parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl()
+
+
+def add_login(url: str, logins: Iterable[str]) -> str:
+    """Return a URL with the login of the most similar URL in `logins` that has the same scheme, host and port."""
+    parts = _split(url)
+    candidates = {}
+    for login in logins:
+        address = _split(remove_login(login))
+        if address.scheme == parts.scheme and address.netloc == parts.netloc:
+            candidates[address.path] = _split(login).netloc
+    if not candidates:
+        return url
+    closest = max(candidates, key=lambda path: len(os.path.commonprefix([path, parts.path])))  # noqa: RUF071 These are parts of URLs.
+    return parts._replace(netloc=candidates[closest]).geturl()
