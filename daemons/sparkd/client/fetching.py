@@ -17,6 +17,7 @@ from urllib.parse import quote, urlencode
 
 from ..core.uploads import is_inside, size_text
 from .connections import routed
+from .projects.placeholders import find_placeholders, is_placeholder
 from .rest import CONNECT_TIMEOUT_S, PREFIX, RELAY_TIMEOUT_S, Client, ClientError, Refused, user_header
 from .uploads import CHUNK, PROGRESS_S
 
@@ -123,9 +124,10 @@ def extract(archive: io.RawIOBase, target: Path, on_skipped: Notice) -> tuple[in
 
 
 def first_file(path: Path) -> Path | None:
-    """Return a file or a link at or below a path, or None if there are only directories."""
+    """Return a file or a link at or below a path, or None if there are only directories and placeholders such as .gitkeep."""
     if path.is_dir() and not path.is_symlink():
-        return next(filter(None, map(first_file, sorted(path.iterdir(), reverse=True))), None)
+        entries = (entry for entry in sorted(path.iterdir(), reverse=True) if not is_placeholder(entry))
+        return next(filter(None, map(first_file, entries)), None)
     return path if os.path.lexists(path) else None
 
 
@@ -144,6 +146,7 @@ def fetch(client: Client, driver_id: str, targets: Mapping[str, Path], overwrite
                 if first_file(target) or not files:
                     raise ClientError(f"{why} Fetch the links' targets, or get the other files with `sparkd fetch --to NEW_DIRECTORY`.")
                 messages.append(f"warning: {why}")
+            _keep_placeholders(name, target, staged[target] / "new", overwrite)
             messages.append(f"Fetched {files} file{'' if files == 1 else 's'} ({size_text(size)}) to {target}")
         for target, directory in staged.items():
             if not overwrite and first_file(target):
@@ -156,6 +159,26 @@ def fetch(client: Client, driver_id: str, targets: Mapping[str, Path], overwrite
         rollback.pop_all()
     for message in messages:
         notice(message)
+
+
+def _keep_placeholders(name: str, target: Path, fetched: Path, overwrite: bool) -> None:
+    """Copy the placeholders of a target into its replacement. Only `overwrite` lets a fetched file replace a placeholder."""
+    placeholders = find_placeholders(target)
+    # The upload creates such a directory, so its existence does not show that the job wrote any output.
+    if placeholders and not first_file(fetched):
+        raise Refused(404, {}, f"The job wrote no file to {name}.")
+    for placeholder in placeholders:
+        copy = fetched / placeholder.relative_to(target)
+        if copy.is_file() and copy.read_bytes() == placeholder.read_bytes():
+            continue
+        try:
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            copy.touch(exist_ok=False)
+        except (FileExistsError, NotADirectoryError):
+            if not overwrite:
+                raise ClientError(f"The fetched {name} would replace {placeholder}. Move that file, or pass --overwrite.") from None
+        else:
+            shutil.copy2(placeholder, copy)
 
 
 def _move_back(source: Path, destination: Path) -> None:

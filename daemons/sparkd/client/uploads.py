@@ -95,12 +95,12 @@ class Uploads(contextlib.ExitStack):
         options = Request(root.resolve(), source, Selection(tuple(extras), tuple(groups)), script)
         with as_client_error(), open_cache(Platform.of(self._cluster)) as cache:
             build = building.build(options, cache.platform, cache, self._notice)
-            selected = files.Files(root, self._notice, outputs, as_git=True)
-            selected.found |= layout.added_files(build, selected, script, cache, self._notice)
-            selected.report()
+            selected = files.select_files(root, self._notice, outputs, is_project=True)
+            uploaded = {**selected.paths, **layout.added_files(build, selected, script, cache, self._notice)}
+            files.report_ignored(selected.ignored, uploaded, self._notice)
             if program:
-                layout.check_command(program, selected.found, build.archive)
-            self._add_directory(root, selected.found)
+                layout.check_command(program, uploaded, build.archive)
+            self._add_directory(root, uploaded)
         self._add_packages("dependencies", build.archive)
         return layout.START
 

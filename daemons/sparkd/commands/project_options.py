@@ -17,6 +17,7 @@ from .common import UsageError, report
 
 #: These variables describe the machine on which an environment file was written, and would break a job on a worker.
 HOST_VARIABLES = ("PATH", "JAVA_HOME", "SPARK_HOME", "SPARK_LOCAL_IP", "PYSPARK_PYTHON", "PYSPARK_DRIVER_PYTHON")
+_REFERENCE = re.compile(r"\\\$|\$(?P<bare>\w+)|\$\{(?P<braced>\w+)(?::-(?P<default>[^}]*))?\}")
 
 
 def add_options(options: argparse.ArgumentParser) -> None:
@@ -38,9 +39,10 @@ def program(args: Any, words: list[str]) -> list[str]:
             if value:
                 raise UsageError(f"{option} requires --project DIR{' instead of --working-dir' if args.working_dir else ''}")
         return words
-    for option, value in (("--working-dir", args.working_dir), ("--jar", args.jar)):
-        if value:
-            raise UsageError(f"--project and {option} cannot be used together; --project uploads a directory and runs its Python code")
+    if args.working_dir:
+        raise UsageError("--project and --working-dir cannot be used together; --project already uploads its directory")
+    if args.jar:
+        raise UsageError(f"--project and --jar cannot be used together; for a jar, pass --working-dir {shlex.quote(args.project)} instead")
     if not Path(args.project).is_dir():
         raise UsageError(f"--project {args.project}: there is no such directory; pass the project's top directory")
     if args.module and args.py:
@@ -63,10 +65,30 @@ def started(words: Sequence[str]) -> str:
     return words[1] if words[0] in ("python", "python3") and words[1:] and words[1].endswith(".py") else words[0]
 
 
-def _expanded(text: str, known: Mapping[str, str]) -> str:
-    """Replace ${NAME}, ${NAME:-DEFAULT} and $NAME. An unknown $NAME is kept, because it is usually a part of a password."""
-    pattern = r"\$(\w+)|\$\{(\w+)(?::-([^}]*))?\}"
-    return re.sub(pattern, lambda found: known.get(found[1], found[0]) if found[1] else known.get(found[2]) or found[3] or "", text)
+def _expand_variables(text: str, variables: Mapping[str, str]) -> str:
+    """Replace ${NAME}, ${NAME:-DEFAULT}, $NAME and an escaped dollar sign."""
+
+    def expand(reference: re.Match[str]) -> str:
+        if reference["braced"]:
+            return variables.get(reference["braced"]) or reference["default"] or ""
+        if not reference["bare"]:
+            return "$"
+        # An unknown $NAME is usually a part of a password. So is $_, which shells set to the path of the running command.
+        return reference[0] if reference["bare"] == "_" else variables.get(reference["bare"], reference[0])
+
+    return _REFERENCE.sub(expand, text)
+
+
+def _evaluate(value: str, written: str, variables: Mapping[str, str]) -> str:
+    """Return a value with its variables expanded. `written` is the value with its quotes and escape sequences."""
+    from dotenv.parser import parse_stream
+
+    if written.startswith("'"):
+        return value
+    if written.startswith('"'):
+        # The parser decodes \\$NAME and \$NAME to the same text. NUL, which no value contains, therefore replaces an escaped backslash.
+        value = next(parse_stream(io.StringIO("NAME=" + written.replace("\\\\", "\0")))).value or value
+    return _expand_variables(value, variables).replace("\0", "\\")
 
 
 def _read(path: str) -> dict[str, str]:
@@ -82,8 +104,7 @@ def _read(path: str) -> dict[str, str]:
             number = line.original.line + line.original.string.removesuffix(line.original.string.lstrip()).count("\n")
             raise UsageError(f"--env-file {path}, line {number}: expected NAME=VALUE in UTF-8, with matching quotes")
         if line.key and line.value is not None:
-            is_literal = line.original.string.partition("=")[2].lstrip().startswith("'")
-            values[line.key] = line.value if is_literal else _expanded(line.value, os.environ | values)
+            values[line.key] = _evaluate(line.value, line.original.string.partition("=")[2].lstrip(), os.environ | values)
     if skipped := [name for name in HOST_VARIABLES if values.pop(name, None) is not None]:
         report(f"sparkd submit: Skipping {', '.join(skipped)} in {path}, because the workers have their own values.")
     return values

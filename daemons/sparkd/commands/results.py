@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import os
+import re
 import shlex
 from collections.abc import Iterable, Mapping
 from pathlib import Path
@@ -13,6 +14,9 @@ from typing import Any
 from ..client.rest import RELAY_TIMEOUT_S, Client, ClientError
 from ..client.submit_defaults import ClusterDefaults
 from .common import Failure, UsageError, create_client, plain, report
+
+#: Python, Java, pandas and shells report a missing directory with these words.
+_MISSING_PATH = re.compile("No such file|NoSuchFile|non-?existent|does not exist")
 
 
 def add_options(options: argparse.ArgumentParser) -> None:
@@ -83,8 +87,7 @@ class Results:
             with contextlib.suppress(ClientError):  # These messages are optional, and older daemons cannot provide them.
                 self._report_files(client, row["id"], self.targets if succeeded else ())
         if self.targets and not succeeded:
-            exists_locally = any(map(Path.is_dir, self.targets.values()))
-            hint = " An output directory is not uploaded, so the program must create it." if exists_locally else ""
+            hint = self._missing_directory_hint(client, row["id"]) if row["state"] == "FAILED" else ""
             report(f"sparkd submit: The job did not succeed, so {', '.join(self.targets)} was not fetched.{hint}")
         elif self.targets:
             from .fetch import download
@@ -97,6 +100,24 @@ class Results:
                 if getattr(error, "status", 0) == 404:
                     advice = f"Make the program write to that relative path. `sparkd fetch {row['id']}` lists the paths that it wrote."
                 raise Failure(plain(f"The job succeeded, but no output was fetched. {str(error).rstrip('.')}. {advice}")) from error
+
+    def _missing_directory_hint(self, client: Client, driver_id: str) -> str:
+        """Return a remedy if the driver's stderr names an output directory that exists only on the client, or else ""."""
+        from ..client import logs
+        from ..client.projects.placeholders import find_placeholders
+
+        names = [name for name, target in self.targets.items() if target.is_dir() and not find_placeholders(target)]
+        if not names:
+            return ""
+        try:
+            stderr = logs.read(client, logs.Process(driver_id), "stderr", None, logs.TAIL_STEP).data.decode(errors="replace")
+        except ClientError:
+            return ""
+        errors = "\n".join(filter(_MISSING_PATH.search, stderr.splitlines()))
+        for name in names:
+            if re.search(rf"(?<!\w){re.escape(name)}(?!\w)", errors):
+                return f" An output directory is not uploaded. To create it on the worker, add the empty file {name}/.gitkeep."
+        return ""
 
     def _fetch_command(self, driver_id: str, names: Iterable[str], directory: str, overwrite: bool = False) -> str:
         args, names = self._args, [f"./{name}" if name.startswith("-") else name for name in names]

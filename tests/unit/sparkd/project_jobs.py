@@ -12,6 +12,7 @@ import threading
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
 from wheels import wheel
 
 from sparkd import pip_config
@@ -21,6 +22,15 @@ from sparkd.processes.launching import staging
 
 MINOR = "{}.{}".format(*sys.version_info)
 UV = str(Path(sys.executable).with_name("uv"))
+MAIN = {"main.py": "import rates; print(rates.VERSION)"}
+PROJECT = ("--project", ".")
+REQUIREMENTS = ("--working-dir", ".", "--py", "main.py", "--requirements")
+#: uv contains this backend, so a build needs no index.
+BUILT = '[build-system]\nrequires = ["uv_build"]\nbuild-backend = "uv_build"\n'
+
+
+def pyproject(*dependencies, name="shop", version="1.0", more=""):
+    return {"pyproject.toml": f'[project]\nname = "{name}"\nversion = "{version}"\ndependencies = {list(dependencies)}\n{more}'}
 
 
 def tree(root, files):
@@ -112,13 +122,30 @@ class Laptop:
         self._environment = asyncio.run(staging.place_uploads(description, self.job.parent, get, {})).environment
         return "driver"
 
-    def output(self, *options):
-        """Submit a job, and return its stdout. The job cannot read the project's directory. `notices` gets the command's stderr."""
-        submit.run(list(options or ("--project", ".", "--py", "main.py")))
+    def send(self, *options):
+        """Submit a job without running it. `notices` gets the command's stderr."""
+        submit.run(list(options or (*PROJECT, "--py", "main.py")))
         self.notices = self._capsys.readouterr().err
+
+    def output(self, *options):
+        """Submit a job, and return its stdout. The job cannot read the project's directory."""
+        self.send(*options)
         hidden = self.root.rename(self.top / "hidden")
         variables = [f"{name}={value}" for name, value in self._environment.items()]
         try:
             return run("env", *variables, sys.executable, self.described["resource"], *self.described["arguments"], cwd=self.job)
         finally:
             hidden.rename(self.root)
+
+
+@pytest.fixture
+def online(tmp_path, monkeypatch, capsys):
+    """A client that gets packaging tools from this machine's index."""
+    with serving(tmp_path / "indexes") as url:
+        yield Laptop(tmp_path, url, monkeypatch, capsys)
+
+
+@pytest.fixture
+def laptop(online):
+    online.write(MAIN)
+    return online.isolate()

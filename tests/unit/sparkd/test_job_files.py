@@ -1,5 +1,6 @@
 """The archive of a job's files, from the worker's script to the client's target."""
 
+import argparse
 import io
 import json
 import os
@@ -9,9 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from sparkd.client import ClientError, fetching, packing
+from sparkd.client import ClientError, fetching, logs
+from sparkd.client.projects.files import project_files
 from sparkd.commands.common import UsageError
 from sparkd.commands.fetch import targets_of
+from sparkd.commands.results import Results
 from sparkd.processes import job_files
 from sparkd.processes.launching import executor
 
@@ -108,7 +111,48 @@ def test_targets_are_normalized_and_may_be_empty_directories(job):
 
 def test_an_output_is_not_uploaded_but_its_ignored_parent_is(tmp_path):
     write(tmp_path, {".gitignore": "reports", "reports/a": "", "reports/b": "", "out/a": "", "output": ""})
-    assert sorted(packing.project_files(tmp_path, print, ["out", "reports/a"])) == [".gitignore", "output", "reports/"]
+    assert sorted(project_files(tmp_path, print, ["out", "reports/a"])) == [".gitignore", "output", "reports/"]
+
+
+@pytest.mark.parametrize("placeholder", ["out/.gitkeep", "out/.gitignore", "out/daily/.keep"])
+def test_a_placeholder_creates_the_output_directory_and_survives_the_fetch(job, tmp_path, monkeypatch, placeholder):
+    monkeypatch.setattr(fetching, "_Download", lambda *given: io.BytesIO(response(job, given[3])[1]))
+    root = tmp_path / "laptop"
+    write(root, {placeholder: "*"})
+    assert set(project_files(root, print, ["out"])) == {"out/", f"{placeholder.rpartition('/')[0]}/"}
+
+    def fetch(overwrite):
+        fetching.fetch(None, "", targets_of(["out"], str(root), overwrite), overwrite, print)
+        return {str(path.relative_to(root)): path.read_text() for path in root.rglob("*") if path.is_file()}
+
+    for name, overwrite in (("out/monday", False), ("out/tuesday", True)):
+        write(job, {name: "rows"})
+        assert fetch(overwrite) == {placeholder: "*", name: "rows"}
+        (job / name).unlink()
+    with pytest.raises(ClientError, match="wrote no file"):
+        fetch(overwrite=True)
+    (root / "out/tuesday").unlink()
+    write(job, {placeholder: "of the job", "out/a": ""})
+    with pytest.raises(ClientError, match="would replace"):
+        fetch(overwrite=False)
+    assert fetch(overwrite=True) == {placeholder: "of the job", "out/a": ""}
+
+
+@pytest.mark.parametrize(
+    ("stderr", "has_hint"),
+    [
+        (b"FileNotFoundError: [Errno 2] No such file or directory: 'out/report.csv'", True),
+        (b"OSError: Cannot save file into a non-existent directory: 'out'", True),
+        (b"FileNotFoundError: [Errno 2] No such file or directory: 'layout.csv'", False),
+        (b"KeyError: 'out'", False),
+    ],
+)
+def test_a_placeholder_is_suggested_only_if_the_job_missed_its_output_directory(tmp_path, monkeypatch, capsys, stderr, has_hint):
+    monkeypatch.setattr(logs, "read", lambda *_: logs.Chunk(1, 1, "FAILED", True, stderr))
+    results = Results(argparse.Namespace(output=[], overwrite=False, follow=False))
+    results.targets = {"out": tmp_path}
+    results.deliver(None, {"id": "driver", "state": "FAILED"})
+    assert ("out/.gitkeep" in capsys.readouterr().err) == has_hint
 
 
 def test_the_executors_jar_was_built_from_the_current_sources():

@@ -8,43 +8,24 @@ import sys
 from pathlib import Path
 
 import pytest
-from project_jobs import MINOR, UV, Laptop, run, serving, tree
+from project_jobs import BUILT, MAIN, MINOR, PROJECT, REQUIREMENTS, UV, pyproject, run, serving, tree
+from project_jobs import laptop as laptop
+from project_jobs import online as online
 from secure_web import SecureWeb
 from wheels import wheel
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_lock
 from sparkd import cli
-from sparkd.client import ClientError, packing
+from sparkd.client import ClientError
+from sparkd.client.projects.files import project_files
 from sparkd.commands.common import UsageError
 from sparkd.secret_keys import redact_settings, redaction_pattern
 
-MAIN = {"main.py": "import rates; print(rates.VERSION)"}
-PROJECT = ("--project", ".")
-REQUIREMENTS = ("--working-dir", ".", "--py", "main.py", "--requirements")
-#: uv contains this backend, so a build needs no index.
-BUILT = '[build-system]\nrequires = ["uv_build"]\nbuild-backend = "uv_build"\n'
 both_options = pytest.mark.parametrize("options", [(), (*REQUIREMENTS, "requirements.txt")], ids=["project", "requirements"])
-
-
-def pyproject(*dependencies, name="shop", version="1.0", more=""):
-    return {"pyproject.toml": f'[project]\nname = "{name}"\nversion = "{version}"\ndependencies = {list(dependencies)}\n{more}'}
 
 
 def library(directory, value, version="1.0"):
     return tree(directory, pyproject(name="rates", version=version, more=BUILT) | {"src/rates/__init__.py": f"VERSION = {value!r}"})
-
-
-@pytest.fixture
-def online(tmp_path, monkeypatch, capsys):
-    """A client that gets packaging tools from this machine's index."""
-    with serving(tmp_path / "indexes") as url:
-        yield Laptop(tmp_path, url, monkeypatch, capsys)
-
-
-@pytest.fixture
-def laptop(online):
-    online.write(MAIN)
-    return online.isolate()
 
 
 @pytest.mark.parametrize("lock", ["uv.lock", "pylock.toml"])
@@ -328,8 +309,8 @@ def test_a_project_has_the_files_that_git_selects_unless_sparkdignore_differs(la
     laptop.write({"notes/.sparkdignore": "private.txt".encode("utf-16")})
     laptop.output()
     assert {name for name in names if (laptop.job / name).exists()} == {"logs.py", "data/a.csv", "lib/old.py"}
-    assert names & packing.project_files(laptop.root, (notices := []).append).keys() == {".envrc", "notes/private.txt", "a/big.bin"}
-    assert "not UTF-8" in notices[0] and "data/, lib/, logs.py" in notices[1]
+    assert names & project_files(laptop.root, (notices := []).append).keys() == {".envrc", "a/big.bin"}
+    assert "data/, lib/, logs.py" in notices[0]
 
 
 def test_an_env_file_is_named_and_its_values_are_secrets(laptop):
@@ -345,6 +326,25 @@ def test_an_env_file_is_named_and_its_values_are_secrets(laptop):
     laptop.write({".env": "A=1\n\nB='secret"})
     with pytest.raises(UsageError, match="line 3: expected NAME=VALUE"):
         laptop.output(*PROJECT, "--env-file", ".env", "-m", "main")
+
+
+@pytest.mark.parametrize(
+    ("written", "expected"),
+    [
+        (r'"pa\$word"', "pa$word"),
+        (r"pa\$word", "pa$word"),
+        (r'"cost \$A \${A}"', "cost $A ${A}"),
+        (r'"domain\\$A"', r"domain\1"),
+        (r'"a\\b\n\\\$A" # comment', "a\\b\n\\$A"),
+        (r"'pa\$A'", r"pa\$A"),
+        ('"Tr0ub$_!9"', "Tr0ub$_!9"),
+    ],
+)
+def test_dollar_signs_in_an_env_file(laptop, monkeypatch, written, expected):
+    monkeypatch.setenv("_", "/usr/bin/sparkd")
+    laptop.write({".env": f"A=1\nB={written}\n"})
+    laptop.send("--working-dir", ".", "--env-file", ".env", "--py", "main.py")
+    assert laptop.described["environment"]["B"] == expected
 
 
 def test_windows_needs_wsl(monkeypatch, capsys):

@@ -9,12 +9,14 @@ import pytest
 from project_jobs import tree
 from wheels import wheel
 
-from sparkd.client import ClientError, packing, requirements
+from sparkd.client import ClientError, requirements
+from sparkd.client.projects import packing
+from sparkd.client.projects.files import project_files
 from sparkd.uploads.archives import BadArchive, unpack
 
 
 def selected(root, notices=None):
-    return {name for name in packing.project_files(root, (notices if notices is not None else []).append) if not name.endswith("/")}
+    return {name for name in project_files(root, (notices if notices is not None else []).append) if not name.endswith("/")}
 
 
 def test_repositories_environments_and_ignored_files_are_left_out(tmp_path):
@@ -45,7 +47,7 @@ def test_equal_content_gives_an_equal_archive_that_unpacks_with_its_modes(tmp_pa
         (root / "empty").mkdir()
         (root / "run.sh").chmod(0o700)
         os.utime(root / "run.sh", (number, number))
-        packing.pack(packing.project_files(root, print), archive := io.BytesIO())
+        packing.pack(project_files(root, print), archive := io.BytesIO())
         packed.append(archive.getvalue())
     assert packed[0] == packed[1]
     (tmp_path / "a.zip").write_bytes(packed[0])

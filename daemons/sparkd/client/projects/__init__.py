@@ -16,14 +16,16 @@ locks               the table of lock formats, each of which has a reader lock_N
 manifests           pyproject.toml, uv.toml, setup.py, setup.cfg and a script's inline metadata
 requirements_file   pip's format
 pylock              packages and their files, in the format that uv resolves to and installs from
+ignore_rules        .gitignore and .sparkdignore
 documents, urls     text, TOML and URLs
 
 The environment of a build:
 
-platforms   the workers' Python, architecture and glibc
+platforms   the workers' Python, architecture and glibc; `stdlib` names their standard modules
 indexes     the index settings and logins
 tools       runs uv, Poetry and Pipenv; `errors` explains their failures
 uv_resolver runs `uv pip compile`, and prefers wheels and the last versions
+git         lists the files of a repository
 cache       cached and temporary files
 
 job_site.py and job_start.py are uploaded, and run in the job. This package imports nothing from the rest of `client`. Its functions raise

@@ -1,146 +1,247 @@
-"""Selects the files of a project."""
+"""Selects the files of a directory to upload. Symbolic links are followed.
+
+With --project in a repository, git lists the files, and .sparkdignore overrides that list. `ignore_rules` decides what git does not list:
+directories without listed files, and the untracked files behind a link or in a submodule. It decides everything for --working-dir, outside
+a repository, and on a client without git.
+"""
 
 from __future__ import annotations
 
 import os
 import re
-import shutil
-import subprocess
-from collections.abc import Callable, Collection
+import unicodedata
+from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import dataclass, replace
 from pathlib import Path
+from types import MappingProxyType
 
-from pathspec import GitIgnoreSpec
+from . import git, ignore_rules
+from .ignore_rules import SPARKDIGNORE, IgnoreFile, excludes
+from .placeholders import find_placeholders
 
-from .documents import read_text
-
-#: Later files take precedence, so `!NAME` in .sparkdignore uploads a file that git ignores.
-IGNORE_FILES = (".gitignore", ".sparkdignore")
-NEVER = frozenset((".git", ".hg", ".svn", "__pycache__"))
+NEVER_UPLOADED = frozenset((".git", ".hg", ".svn", "__pycache__"))
 #: A directory with one of these entries is a virtual environment or a conda environment.
 ENVIRONMENT_MARKERS = ("pyvenv.cfg", "conda-meta")
 #: Matches the files of development tools, which the list of ignored files omits.
 CLUTTER = re.compile(r"(\.egg-info/|\.(mypy|pytest|ruff)_cache/.*|\.idea/|\.vscode/|\.DS_Store|\.pyc)$")
-
-Rules = list[tuple[Path, GitIgnoreSpec]]
-
-
-def _is_valid(pattern: str) -> bool:
-    """Return whether pathspec accepts a pattern. git ignores invalid patterns, such as those that end with a backslash."""
-    try:
-        GitIgnoreSpec.from_lines([pattern])
-    except (ValueError, re.error):
-        return False
-    return True
+MAX_REPORTED_NAMES = 10
 
 
-def _verdict(path: Path, suffix: str, rules: Rules) -> bool | None:
-    """Return whether the last matching pattern excludes a path, or None if no pattern matches."""
-    verdicts = (spec.check_file(path.relative_to(base).as_posix() + suffix).include for base, spec in reversed(rules))
-    return next((verdict for verdict in verdicts if verdict is not None), None)
-
-
+@dataclass(frozen=True)
 class Files:
-    """The files of a directory to upload. Symbolic links are followed. Raises OSError.
+    """The selected and the ignored entries of `root`. Names are relative, and a directory's name ends with a slash."""
 
-    outputs: names to leave out. Their parent directories are included even if they are ignored, because the program may not create them.
-    as_git: also apply the global ignore file, keep tracked files, and give .sparkdignore precedence over all of git's rules.
-    found: the files by relative name. A directory's name ends with a slash.
-    """
-
-    def __init__(self, root: Path, notice: Callable[[str], None], outputs: Collection[str] = (), as_git: bool = False) -> None:
-        self._root, self._notice, self._outputs, self._as_git = root, notice, outputs, as_git
-        self.found = {f"{parent}/": root / parent for name in outputs for parent in Path(name).parents[:-1] if (root / parent).is_dir()}
-        self._left_out: list[str] = []
-        self._overrides: Rules = []  # With as_git, these are the rules of the .sparkdignore files.
-        self._tracked: set[Path] = set()
-        top = next((directory for directory in (root, *root.parents) if (directory / ".git").exists()), None)
-        personal = self._read_git(top) if as_git else []
-        # The rules of the enclosing repository also apply, because they often exclude files with secrets.
-        outer: Rules = []
-        if top:
-            outer = self._rules(top, ".git/info/exclude")
-            outer += [rule for each in reversed(root.parents) if each.is_relative_to(top) for rule in self._rules(each, *IGNORE_FILES)]
-        if top and top != root and _verdict(root, "/", personal + outer + self._overrides):
-            personal, outer, self._overrides = [(root, spec) for _, spec in personal], [], []
-        self._walk(root, personal + outer, frozenset(), False)
-
-    def _git(self, *arguments: str) -> str | None:
-        if not shutil.which("git"):
-            return None
-        done = subprocess.run(["git", *arguments], cwd=self._root, stdin=subprocess.DEVNULL, capture_output=True, check=False)
-        return None if done.returncode else os.fsdecode(done.stdout).rstrip("\n")
-
-    def _read_git(self, top: Path | None) -> Rules:
-        """Record the tracked files, and return the rules of the user's global ignore file and of a linked work tree."""
-        default = Path(os.environ.get("XDG_CONFIG_HOME") or Path.home() / ".config", "git/ignore")
-        files = [self._git("config", "--path", "core.excludesFile") or str(default)]
-        if top:
-            if (tracked := self._git("ls-files", "-z", "--recurse-submodules")) is None:
-                self._notice(f"warning: `git ls-files` fails in {self._root}, so tracked files that .gitignore matches are left out.")
-            self._tracked = {each for name in (tracked or "").split("\0") for each in (Path(name), *Path(name).parents)}
-            files.append(str(self._root / (self._git("rev-parse", "--git-path", "info/exclude") or "")))
-        return self._rules(top or self._root, *files)
-
-    def _rules(self, directory: Path, *names: str) -> Rules:
-        rules: Rules = []
-        for file in filter(Path.is_file, (directory / name for name in names)):
-            text, overrides = file.read_text("utf-8-sig", "replace"), self._as_git and file.name == ".sparkdignore"
-            if "\ufffd" in text and overrides:
-                text = read_text(file) if "\0" in text else file.read_text("cp1252", "replace")
-            elif "\ufffd" in re.sub("(?m)^#.*", "", text):
-                self._notice(f"warning: {file} is not UTF-8, so some of its patterns have no effect. Save it as UTF-8.")
-            (self._overrides if overrides else rules).append((directory, GitIgnoreSpec.from_lines(filter(_is_valid, text.splitlines()))))
-        return rules
-
-    def _override(self, path: Path, suffix: str) -> bool | None:
-        return _verdict(path, suffix, [rule for rule in self._overrides if rule[0] in path.parents])
+    root: Path
+    paths: Mapping[str, Path]
+    ignored: tuple[str, ...]
+    outputs: tuple[str, ...]
+    sparkdignore_files: tuple[IgnoreFile, ...]
 
     def is_barred(self, name: str) -> bool:
         """Return whether a file is an output or is excluded by .sparkdignore."""
-        is_output = any(map(Path(name).is_relative_to, self._outputs))
-        return is_output or (not name.startswith("../") and bool(self._override(self._root / name, "")))
+        if any(map(Path(name).is_relative_to, self.outputs)):
+            return True
+        if name.startswith("../"):
+            return False
+        for entry in (Path(name), *Path(name).parents[:-1]):
+            result = excludes(self.sparkdignore_files, self.root / entry, is_directory=entry != Path(name))
+            if result is not None:
+                return result
+        return False
 
-    def _walk(self, directory: Path, rules: Rules, ancestors: frozenset[str], is_ignored: bool) -> None:
-        rules, ancestors = rules + self._rules(directory, *IGNORE_FILES), ancestors | {os.path.realpath(directory)}
-        has_exceptions = any(pattern.include is False for _, spec in self._overrides for pattern in spec.patterns)
-        for path in sorted(directory.iterdir()):
-            suffix = "/" if path.is_dir() else ""
-            name = path.relative_to(self._root).as_posix() + suffix
-            if path.name in NEVER or name.rstrip("/") in self._outputs:
-                continue
-            if suffix and any(os.access(path / marker, os.F_OK) for marker in ENVIRONMENT_MARKERS):
-                continue
-            override = self._override(path, suffix)
-            ignored = bool(is_ignored or _verdict(path, suffix, rules)) if override is None else override
-            if ignored and (override or Path(name) not in self._tracked):
-                found, left_out = len(self.found), len(self._left_out)
-                if suffix and has_exceptions and os.access(path, os.R_OK | os.X_OK) and os.path.realpath(path) not in ancestors:
-                    self._walk(path, rules, ancestors, True)
-                if len(self.found) == found:
-                    self._left_out[left_out:] = [name]
-            elif (printable := name.encode(errors="replace").decode()) != name:
-                self._notice(f"Skipping {printable}, because its name is not valid UTF-8.")
-            elif path.is_file():
-                self.found[name] = path
-            elif not suffix or os.path.realpath(path) in ancestors:
-                self._notice(f"Skipping {name}, which is a broken or circular link, or a special file.")
-            else:
-                self.found[name] = path
-                self._walk(path, rules, ancestors, ignored)
 
-    def report(self) -> None:
-        """Print one line with the ignored names. It starts with those that a job most likely needs."""
-        names = [name for name in self._left_out if name not in self.found and not CLUTTER.search(name)]
-        env_files = [name for name in names if ".env" in Path(name).suffixes or Path(name).name.split(".")[:2] == ["", "env"]]
-        names.sort(key=lambda name: (name not in env_files, not name.endswith("/"), "data" not in name.lower(), name.count("/")))
-        if names:
-            listed = ", ".join(names[:10]).encode(errors="replace").decode() + (f" and {len(names) - 10} more" if names[10:] else "")
-            variables = f" To pass only the variables, use --env-file {env_files[0]}." if env_files else ""
-            self._notice(f"Left out as ignored: {listed}. To upload one, add a line such as !{names[0]} to .sparkdignore.{variables}")
+def select_files(root: Path, notice: Callable[[str], None], outputs: Collection[str] = (), *, is_project: bool) -> Files:
+    """Select the files for --project or for --working-dir, without the relative paths `outputs`. Raises OSError."""
+    return _Selector(root, notice, tuple(outputs), is_project).select()
 
 
 def project_files(root: Path, notice: Callable[[str], None], outputs: Collection[str] = ()) -> dict[str, Path]:
-    """Return the files that --working-dir uploads, as in `Files.found`, and report what is left out. Raises OSError."""
-    files = Files(root, notice, outputs)
-    files.report()
-    return files.found
+    """Return the files that --working-dir uploads, and report what is left out. Raises OSError."""
+    files = select_files(root, notice, outputs, is_project=False)
+    report_ignored(files.ignored, files.paths, notice)
+    return dict(files.paths)
+
+
+def report_ignored(ignored: Iterable[str], uploaded: Collection[str], notice: Callable[[str], None]) -> None:
+    """Print one line with the ignored names. It starts with those that a job most likely needs."""
+    names = [_printable(name) for name in ignored if name not in uploaded and not CLUTTER.search(name)]
+    if not names:
+        return
+    names.sort(key=lambda name: (not _is_env_file(name), not name.endswith("/"), "data" not in name.lower(), name.count("/")))
+    text = f"Left out as ignored: {', '.join(names[:MAX_REPORTED_NAMES])}"
+    if len(names) > MAX_REPORTED_NAMES:
+        text += f" and {len(names) - MAX_REPORTED_NAMES} more"
+    text += f". To upload one, add a line such as !{names[0]} to .sparkdignore."
+    if _is_env_file(names[0]):
+        text += f" To pass only the variables, use --env-file {names[0]}."
+    notice(text)
+
+
+def _is_env_file(name: str) -> bool:
+    return "env" in Path(name).name.split(".")[1:]
+
+
+def _printable(name: str) -> str:
+    return name.encode(errors="replace").decode()
+
+
+def _find_output_directories(root: Path, outputs: Iterable[str]) -> dict[str, Path]:
+    """Return the directories that a program expects, even if they are ignored: the parents of its outputs and of their placeholders.
+
+    An output without a placeholder is not created, because Spark's default save mode rejects an existing path.
+    """
+    directories = {}
+    for output in outputs:
+        for path in (root / output, *find_placeholders(root / output)):
+            for parent in path.relative_to(root).parents[:-1]:
+                if (root / parent).is_dir():
+                    directories[f"{parent}/"] = root / parent
+    return directories
+
+
+@dataclass(frozen=True)
+class _Scope:
+    """What the entries of a directory inherit from it."""
+
+    #: The ignore files that apply. Later files take precedence.
+    rules: tuple[IgnoreFile, ...]
+    #: Whether git has listed the untracked files of this directory.
+    is_listed: bool
+    is_ignored: bool = False
+    #: With --project, whether .sparkdignore excludes (True) or includes (False) the directory, or None if no pattern applies.
+    override: bool | None = None
+    #: The real paths of the directories that lead here, which reveal a circular link.
+    ancestors: frozenset[str] = frozenset()
+
+    @property
+    def sparkdignore_rules(self) -> tuple[IgnoreFile, ...]:
+        return tuple(file for file in self.rules if file.is_sparkdignore)
+
+
+class _Selector:
+    """Walks a directory once."""
+
+    def __init__(self, root: Path, notice: Callable[[str], None], outputs: tuple[str, ...], is_project: bool) -> None:
+        self._root = root
+        self._notice = notice
+        self._outputs = outputs
+        self._is_project = is_project
+        self._top = git.find_top(root)
+        self._ignores_case = self._top is not None and git.ignores_case(root)
+        self._git_names: set[str] = set()  # These are the files that git lists, and their directories.
+        self._sparkdignore_files: list[IgnoreFile] = []
+        self._paths = _find_output_directories(root, outputs)
+
+    def select(self) -> Files:
+        scope = self._read_outer_scope()
+        self._sparkdignore_files += scope.sparkdignore_rules
+        ignored = self._walk(self._root, scope)
+        return Files(self._root, MappingProxyType(self._paths), tuple(ignored), self._outputs, tuple(self._sparkdignore_files))
+
+    def _read_outer_scope(self) -> _Scope:
+        """Query git, and read the rules of the user and of the enclosing repository, which often exclude files with secrets."""
+        root = self._root
+        top = self._top
+        global_files = [git.find_global_ignore_file(top or root)] if self._is_project else []
+        if top is None:
+            return _Scope(self._read_rules(root, *global_files), is_listed=False)
+        has_git = self._is_project and self._add_git_names(git.list_tracked(root))
+        rules = self._read_rules(top, *global_files, git.find_exclude_file(top) if has_git else ".git/info/exclude")
+        parents = [parent for parent in reversed(root.parents) if parent.is_relative_to(top)]
+        for parent in parents:
+            rules += self._read_rules(parent, ".gitignore", SPARKDIGNORE)
+        if parents and self._is_root_ignored(rules, parents):  # The user has named a directory such as dist explicitly.
+            return _Scope(self._read_rules(root, *global_files), is_listed=False)
+        # If a link leads to the root, git applies the rules of the link's target instead of these rules.
+        is_direct = root.resolve() == top.resolve() / root.relative_to(top)
+        return _Scope(rules, is_listed=has_git and is_direct and self._add_git_names(git.list_untracked(root)))
+
+    def _is_root_ignored(self, rules: tuple[IgnoreFile, ...], parents: list[Path]) -> bool:
+        if any(excludes(rules, directory, is_directory=True) for directory in (*parents, self._root)):
+            return True
+        return not self._git_names and all(excludes(rules, path, path.is_dir()) for path in self._root.iterdir())
+
+    def _read_rules(self, base: Path, *names: str | Path) -> tuple[IgnoreFile, ...]:
+        paths = [base / name for name in names]
+        return tuple(ignore_rules.read(path, base, self._ignores_case, self._notice) for path in paths if path.is_file())
+
+    def _add_git_names(self, names: list[str] | None) -> bool:
+        """Record a result of `git ls-files`, and return whether the command succeeded."""
+        if names is None:
+            self._notice(f"warning: `git ls-files` fails in {self._root}, so tracked files that .gitignore matches are left out.")
+            return False
+        for name in names:
+            self._git_names.update(self._normalize(path) for path in (Path(name), *Path(name).parents))
+        return True
+
+    def _normalize(self, name: Path) -> str:
+        """Return a name for comparisons. On macOS, git and the file system can differ in case and in the encoding of accents."""
+        text = unicodedata.normalize("NFC", name.as_posix())
+        return text.lower() if self._ignores_case else text
+
+    def _walk(self, directory: Path, inherited: _Scope) -> list[str]:
+        """Select the entries below a directory, and return the ignored names."""
+        rules = self._read_rules(directory, ".gitignore", SPARKDIGNORE)
+        self._sparkdignore_files += [file for file in rules if file.is_sparkdignore]
+        scope = replace(inherited, rules=inherited.rules + rules, ancestors=inherited.ancestors | {os.path.realpath(directory)})
+        ignored = []
+        for path in sorted(directory.iterdir()):
+            name = path.relative_to(self._root).as_posix()
+            if path.name in NEVER_UPLOADED or name in self._outputs:
+                continue
+            if path.is_dir():
+                if any(os.access(path / marker, os.F_OK) for marker in ENVIRONMENT_MARKERS):
+                    continue
+                name += "/"
+            evaluate = self._evaluate_for_project if self._is_project else self._evaluate_for_working_dir
+            is_selected, entry_scope = evaluate(path, scope)
+            ignored += self._add(name, path, entry_scope) if is_selected else self._skip(name, path, entry_scope)
+        return ignored
+
+    def _evaluate_for_project(self, path: Path, parent: _Scope) -> tuple[bool, _Scope]:
+        """Return whether an entry is selected, and the scope of its content. .sparkdignore overrides all of git's rules."""
+        is_directory = path.is_dir()
+        override = excludes(parent.sparkdignore_rules, path, is_directory)
+        if override is None:
+            override = parent.override
+        if override is not None:
+            return not override, replace(parent, override=override)
+        is_in_git = self._normalize(path.relative_to(self._root)) in self._git_names
+        if parent.is_listed and path.is_file():
+            return is_in_git, parent
+        is_ignored = parent.is_ignored or bool(excludes(parent.rules, path, is_directory))
+        is_listed = parent.is_listed and not path.is_symlink() and not os.access(path / ".git", os.F_OK)
+        return is_in_git or not is_ignored, replace(parent, is_ignored=is_ignored, is_listed=is_listed)
+
+    def _evaluate_for_working_dir(self, path: Path, parent: _Scope) -> tuple[bool, _Scope]:
+        """Return whether an entry is selected, and the scope of its content. The nearest ignore file takes precedence."""
+        is_directory = path.is_dir()
+        if excludes(parent.rules, path, is_directory):
+            return False, parent
+        if is_directory and excludes(parent.sparkdignore_rules, path, is_directory) is False:
+            # `!data/` in .sparkdignore uploads the whole directory, even if git also ignores *.csv.
+            return True, replace(parent, rules=parent.sparkdignore_rules)
+        return True, parent
+
+    def _add(self, name: str, path: Path, scope: _Scope) -> list[str]:
+        """Add a selected entry, and return the ignored names below it."""
+        if _printable(name) != name:
+            self._notice(f"Skipping {_printable(name)}, because its name is not valid UTF-8.")
+        elif path.is_file():
+            self._paths[name] = path
+        elif not path.is_dir() or os.path.realpath(path) in scope.ancestors:
+            self._notice(f"Skipping {name}, which is a broken or circular link, or a special file.")
+        else:
+            self._paths[name] = path
+            return self._walk(path, scope)
+        return []
+
+    def _skip(self, name: str, path: Path, scope: _Scope) -> list[str]:
+        """Return the names to report for an ignored entry. With --project, .sparkdignore can still select files below it."""
+        if not (self._is_project and path.is_dir() and any(file.has_exceptions for file in scope.sparkdignore_rules)):
+            return [name]
+        if not os.access(path, os.R_OK | os.X_OK) or os.path.realpath(path) in scope.ancestors:
+            return [name]
+        count = len(self._paths)
+        ignored = self._walk(path, scope)
+        return ignored if len(self._paths) > count else [name]

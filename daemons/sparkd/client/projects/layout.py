@@ -19,7 +19,7 @@ from pathlib import Path
 from . import installing
 from .cache import Cache
 from .errors import BuildError
-from .files import Files
+from .files import Files, select_files
 from .manifests import Manifest
 from .values import Build, Notice
 
@@ -39,7 +39,7 @@ def added_files(build: Build, selected: Files, script: Path | None, cache: Cache
     import_roots = []
     for directory in build.built:
         source = directory.source
-        unignored = selected if source == root else Files(source, notice, as_git=True)
+        unignored = selected if source == root else select_files(source, notice, is_project=True)
         for top, files in _group_by_top_level(installing.list_files(directory.installed)).items():
             import_root = _find_import_root(root, source, selected, top, files)
             if import_root:
@@ -48,8 +48,8 @@ def added_files(build: Build, selected: Files, script: Path | None, cache: Cache
             else:
                 added |= _select_site_files(root, source, selected, unignored, files, notice)
     added[".sparkd/paths.json"] = _write_paths(root, import_roots, script, cache)
-    if "sitecustomize.py" in selected.found:
-        added[f"{SITE}/sitecustomize.py"] = selected.found["sitecustomize.py"]
+    if "sitecustomize.py" in selected.paths:
+        added[f"{SITE}/sitecustomize.py"] = selected.paths["sitecustomize.py"]
     added["sitecustomize.py"] = Path(__file__).with_name("job_site.py")
     added[START] = Path(__file__).with_name("job_start.py")
     return added
@@ -85,7 +85,7 @@ def _find_import_root(root: Path, source: Path, selected: Files, top: str, files
     """Return the uploaded directory in `source` that has the installed `files` of the module `top`, relative to `root`."""
     if top == "bin" or top.endswith(".pth"):
         return None
-    candidates = [Path(name).parent for name in selected.found if name.rstrip("/").rpartition("/")[2] == top]
+    candidates = [Path(name).parent for name in selected.paths if name.rstrip("/").rpartition("/")[2] == top]
     # An earlier build can have left a copy in the directory `build`.
     for candidate in sorted(candidates, key=lambda path: ("build" in path.parts, len(path.parts))):
         if (root / candidate).is_relative_to(source) and _has_same_files(root / candidate, files):
@@ -100,7 +100,7 @@ def _has_same_files(directory: Path, files: Mapping[str, Path]) -> bool:
 def _select_ignored_modules(root: Path, import_root: Path, selected: Files, files: Mapping[str, Path]) -> dict[str, Path]:
     """Return the modules that git ignores although the package needs them, such as a generated _version.py."""
     modules = [str(import_root / name) for name in files if name.endswith(".py")]
-    return {name: root / name for name in modules if name not in selected.found and not selected.is_barred(name)}
+    return {name: root / name for name in modules if name not in selected.paths and not selected.is_barred(name)}
 
 
 def _select_site_files(
@@ -112,7 +112,7 @@ def _select_site_files(
         origins = [origin for origin in (name, f"src/{name}") if (source / origin).exists()]
         if any(selected.is_barred(os.path.relpath(source / origin, root)) for origin in origins):
             continue
-        if not origins or name.endswith(".py") or any(origin in unignored.found for origin in origins):
+        if not origins or name.endswith(".py") or any(origin in unignored.paths for origin in origins):
             site_files[f"{SITE}/{name}"] = path
         else:
             notice(f"Left out as ignored: {os.path.relpath(source / origins[0], root)}")

@@ -1,0 +1,52 @@
+"""Queries git for a directory's files and ignore settings. All functions also work on a client without git."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+
+def _run(directory: Path, *arguments: str) -> str | None:
+    """Return git's output, or None if git is missing or fails."""
+    if not shutil.which("git"):
+        return None
+    result = subprocess.run(["git", *arguments], cwd=directory, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    return None if result.returncode else os.fsdecode(result.stdout).rstrip("\n")
+
+
+def find_top(directory: Path) -> Path | None:
+    """Return the top of the work tree that contains a directory."""
+    return next((parent for parent in (directory, *directory.parents) if (parent / ".git").exists()), None)
+
+
+def ignores_case(directory: Path) -> bool:
+    """Return whether ignore patterns match in any case, as in a clone on macOS."""
+    return _run(directory, "config", "--bool", "core.ignorecase") == "true"
+
+
+def find_global_ignore_file(directory: Path) -> Path:
+    """Return the path of the user's ignore file."""
+    default = Path(os.environ.get("XDG_CONFIG_HOME") or Path.home() / ".config", "git/ignore")
+    return directory / (_run(directory, "config", "--path", "core.excludesFile") or default)
+
+
+def find_exclude_file(top: Path) -> Path:
+    """Return the path of info/exclude, which a linked work tree shares with its repository."""
+    return top / (_run(top, "rev-parse", "--git-path", "info/exclude") or ".git/info/exclude")
+
+
+def list_tracked(directory: Path) -> list[str] | None:
+    """Return the tracked files, including those of submodules, or None if git fails."""
+    return _list_files(directory, "--recurse-submodules")
+
+
+def list_untracked(directory: Path) -> list[str] | None:
+    """Return the untracked files that are not ignored, or None if git fails. git enters neither links nor other repositories."""
+    return _list_files(directory, "--others", "--exclude-standard")
+
+
+def _list_files(directory: Path, *options: str) -> list[str] | None:
+    output = _run(directory, "ls-files", "-z", *options)
+    return None if output is None else output.split("\0")[:-1]

@@ -1,0 +1,100 @@
+"""Evaluates ignore files with pathspec, for .sparkdignore and wherever git cannot list the files."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from pathspec import GitIgnoreSpec
+
+from .documents import read_text
+
+SPARKDIGNORE = ".sparkdignore"
+#: In git, a pattern matches only the entry that it names. In pathspec, it also matches everything below that entry, so `!data/` would
+#: include an ignored data/.env. This impossible last component is appended to both patterns and paths, which prevents such matches.
+_END = "/\0"
+_TRAILING_SPACES = re.compile(r"(?<!\\) +$")
+
+
+@dataclass(frozen=True)
+class IgnoreFile:
+    """The patterns of one file, which apply to the paths below `base`."""
+
+    base: Path
+    is_sparkdignore: bool
+    ignores_case: bool
+    for_files: GitIgnoreSpec
+    for_directories: GitIgnoreSpec
+    #: Whether any pattern starts with `!`.
+    has_exceptions: bool
+
+    def excludes(self, path: Path, is_directory: bool) -> bool | None:
+        """Return whether the last matching pattern excludes an entry, or None if no pattern matches."""
+        name = path.relative_to(self.base).as_posix() + _END
+        patterns = self.for_directories if is_directory else self.for_files
+        return patterns.check_file(name.lower() if self.ignores_case else name).include
+
+
+def excludes(files: Sequence[IgnoreFile], path: Path, is_directory: bool) -> bool | None:
+    """Return the result of the last file that has a pattern for an entry, or None."""
+    for file in reversed(files):
+        if path != file.base and path.is_relative_to(file.base):
+            result = file.excludes(path, is_directory)
+            if result is not None:
+                return result
+    return None
+
+
+def read(path: Path, base: Path, ignores_case: bool, notice: Callable[[str], None]) -> IgnoreFile:
+    """Read an ignore file. `ignores_case` is git's setting, and does not apply to .sparkdignore."""
+    is_sparkdignore = path.name == SPARKDIGNORE
+    ignores_case = ignores_case and not is_sparkdignore
+    text = _decode_sparkdignore(path) if is_sparkdignore else path.read_text("utf-8-sig", "replace")
+    if ignores_case:
+        text = text.lower()
+    patterns = [_TRAILING_SPACES.sub("", line) for line in text.split("\n") if not line.startswith("#")]
+    if any("\ufffd" in pattern for pattern in patterns):
+        notice(f"warning: {path} is not UTF-8, so some of its patterns have no effect. Save it as UTF-8.")
+    return IgnoreFile(
+        base=base,
+        is_sparkdignore=is_sparkdignore,
+        ignores_case=ignores_case,
+        for_files=_compile(pattern for pattern in patterns if not pattern.endswith("/")),
+        for_directories=_compile(pattern.removesuffix("/") for pattern in patterns),
+        has_exceptions=any(pattern.startswith("!") for pattern in patterns),
+    )
+
+
+def _decode_sparkdignore(path: Path) -> str:
+    """Return the text without invisible characters at the ends of lines. Unlike git, sparkd also accepts the encodings of Windows."""
+    text = read_text(path)
+    if "\ufffd" in text:
+        text = path.read_text("cp1252", "replace")
+    return "\n".join(line if line.endswith("\\ ") else line.rstrip() for line in text.splitlines())
+
+
+def _compile(patterns: Iterable[str]) -> GitIgnoreSpec:
+    lines = []
+    for pattern in patterns:
+        negation = "!" if pattern.startswith("!") else ""
+        glob = pattern.removeprefix("!")
+        if not glob:
+            continue
+        # The slash in _END must neither anchor the pattern, nor let a final ** match zero components.
+        if "/" not in glob:
+            glob = f"**/{glob}"
+        if glob.endswith("/**"):
+            glob += "/*"
+        lines.append(negation + glob + _END)
+    return GitIgnoreSpec.from_lines(filter(_is_valid, lines))
+
+
+def _is_valid(pattern: str) -> bool:
+    """Return whether pathspec accepts a pattern. git ignores invalid patterns, such as those that end with a backslash."""
+    try:
+        GitIgnoreSpec.from_lines([pattern])
+    except (ValueError, re.error):
+        return False
+    return True
