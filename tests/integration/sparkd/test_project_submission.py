@@ -10,7 +10,7 @@ from wheels import wheel
 from sparkd.up import LocalCluster, Shape
 
 PYPROJECT = """\
-project = {name = "shop", version = "1.5", dependencies = ["rates", "pyspark"], scripts = {shop-etl = "shop:main"}}
+project = {name = "shop", version = "1.5", dependencies = ["rates", "enum", "pyspark"], scripts = {shop-etl = "shop:main"}}
 build-system = {requires = ["uv_build"], build-backend = "uv_build"}
 """
 MODULE = """\
@@ -26,10 +26,11 @@ def main():
 
 def test_an_entry_point_runs_with_its_project_on_the_executors(tmp_path, monkeypatch):
     files = {"pyproject.toml": PYPROJECT, "src/shop/__init__.py": MODULE, ".env": "TABLE=hidden_orders", ".gitignore": ".env"}
-    files["src/shop/export.py"] = "import os, rates; os.mkdir('out'); open('out/new', 'w').write(rates.VERSION)"
-    root, events = tree(tmp_path / "my project", files | {"out/old": ""}), tmp_path / "events"
+    files["src/shop/export.py"] = "import rates; open('out/new', 'w').write(rates.VERSION)"
+    root, events = tree(tmp_path / "my project", files | {"out/old": "", "out/.gitkeep": ""}), tmp_path / "events"
     events.mkdir()
     wheel(tmp_path / "wheels", "rates", "2.0", more="Requires-Python: =={}.{}.{}\n".format(*sys.version_info))
+    wheel(tmp_path / "wheels", "enum")  # Neither the driver nor an executor could start if this module hid the standard library.
     environ = {**os.environ, "SPARK_HOME": str(spark_home(tmp_path / "spark")), "PYSPARK_PYTHON": sys.executable}
     with LocalCluster(tmp_path / "up", Shape(masters=1, workers=1, zookeeper=1), environ=environ) as cluster:
         for name, value in {"PIP_NO_INDEX": 1, "PIP_FIND_LINKS": tmp_path / "wheels", "XDG_CACHE_HOME": tmp_path / "cache"}.items():
@@ -41,4 +42,4 @@ def test_an_entry_point_runs_with_its_project_on_the_executors(tmp_path, monkeyp
         logs = b"".join(path.read_bytes() for path in (*events.rglob("*"), *cluster.directory.rglob("stderr")) if path.is_file())
         assert b"spark.executorEnv.TABLE" in logs and b"hidden_orders" not in logs
         run(*submit, "--output", "out", "--overwrite", "-m", "shop.export")
-        assert {path.name: path.read_text() for path in (root / "out").iterdir()} == {"new": "2.0"}
+        assert {path.name: path.read_text() for path in (root / "out").iterdir()} == {"new": "2.0", ".gitkeep": ""}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import email
 import re
+import shutil
 import zipfile
 from collections.abc import Iterable, Mapping, Sequence
 from importlib.metadata import Distribution, PathDistribution
@@ -11,7 +12,7 @@ from pathlib import Path
 
 from packaging.requirements import Requirement
 
-from . import pylock
+from . import pylock, stdlib
 from .cache import sha256
 from .errors import COMPILED, BuildError
 from .platforms import PROVIDED, Platform
@@ -89,7 +90,7 @@ def _install_packages(source_name: str, packages: Sequence[Package], tools: Tool
 
 
 def _run_install(name: str, arguments: Sequence[str], tools: Tools) -> Path:
-    """Install into a new directory, remove the references to this machine, and return the directory."""
+    """Install into a new directory, adapt its files to the workers, and return the directory."""
     target = tools.cache.scratch()
     tools.uv_for_workers(f"install {name}", "pip install", [f"--target={target}", "--link-mode=copy", "--no-deps", *arguments])
     for script in filter(Path.is_file, target.glob("bin/*")):
@@ -97,7 +98,18 @@ def _run_install(name: str, arguments: Sequence[str], tools: Tools) -> Path:
     for record in target.glob("*.dist-info/RECORD"):
         rows = record.read_text("utf-8").splitlines(keepends=True)
         record.write_text("".join(row for row in rows if not _VOLATILE_FILE.fullmatch(row.partition(",")[0])), "utf-8")
+    _remove_standard_modules(target, tools.platform)
     return target
+
+
+def _remove_standard_modules(target: Path, platform: Platform) -> None:
+    """Delete the installed modules that would hide the standard library. A directory without __init__.py hides nothing."""
+    standard = stdlib.module_names(platform.python)
+    for path in list(target.iterdir()):
+        if path.name in standard and any(path.glob("__init__.*")):
+            shutil.rmtree(path)
+        elif path.is_file() and path.name.partition(".")[0] in standard and path.suffix in (".py", ".pyc", ".so"):
+            path.unlink()
 
 
 def _reject_compiled(packages: Iterable[Distribution]) -> None:

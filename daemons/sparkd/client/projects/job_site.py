@@ -15,19 +15,31 @@ from pathlib import Path
 def _activate() -> None:
     """Extend sys.path and PATH, as a virtual environment would."""
     root = Path(__file__).absolute().parent
-    paths, own = json.loads((root / ".sparkd/paths.json").read_text()), str(root / ".sparkd/site")
-    at = sys.path.index(str(root))
-    packages = [path for path in sys.path[at:] if Path(path).name in ("packages", "__packages__")][:1]
-    # Source directories follow the packages, so that a file that is not packaged cannot hide a dependency.
-    after = max([at, *map(sys.path.index, packages)]) + 1
-    sys.path[after:after] = [str(root / name) for name in paths["first"] if name != "."]
-    sys.path.insert(at, own)
-    for directory in (own, *packages):
+    paths = json.loads((root / ".sparkd/paths.json").read_text())
+    project_site = str(root / ".sparkd/site")
+    position = sys.path.index(str(root))
+    packages = [path for path in sys.path[position:] if Path(path).name in ("packages", "__packages__")][:1]
+    sys.path.insert(position, project_site)
+    # As in an editable installation, a source file that is not packaged hides neither a dependency nor the standard library.
+    position = _find_host_packages()
+    sys.path[position:position] = [str(root / name) for name in paths["first"] if name != "."]
+    for directory in (project_site, *packages):
         site.addsitedir(directory)  # PYTHONPATH alone does not apply .pth files.
     sys.path += [str(root / name) for name in paths["last"] if str(root / name) not in sys.path]
+    commands = [f"{directory}/bin" for directory in (project_site, *packages)]
+    os.environ["PATH"] = os.pathsep.join(dict.fromkeys(commands + os.get_exec_path()))
     os.environ["SPARKD_PYTHON"] = sys.executable
-    os.environ["PATH"] = os.pathsep.join(dict.fromkeys([*(f"{each}/bin" for each in (own, *packages)), *os.get_exec_path()]))
-    # This file hides the sitecustomize module of the project or of the host.
+    _run_hidden_sitecustomize()
+
+
+def _find_host_packages() -> int:
+    """Return the position in sys.path at which the host's packages begin."""
+    directories = {*site.getsitepackages(), site.getusersitepackages()}
+    return next((position for position, path in enumerate(sys.path) if path in directories), len(sys.path))
+
+
+def _run_hidden_sitecustomize() -> None:
+    """Run the sitecustomize module of the project or of the host, which this file hides."""
     others = [path for path in sys.path if not Path(path, ".sparkd/paths.json").exists()]
     hidden = importlib.machinery.PathFinder.find_spec(__name__, others)
     if hidden and hidden.loader:
