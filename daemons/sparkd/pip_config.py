@@ -96,4 +96,9 @@ def uv_variables(settings: Mapping[str, str]) -> dict[str, str]:
 
 def uv_options(settings: Mapping[str, str]) -> list[str]:
     """Return uv's options for the settings that have no environment variable."""
-    return ["--no-index"] if settings.get("no-index", "").lower() in ("1", "true", "t", "yes", "y", "on") else []
+    return ["--no-index"] if is_enabled(settings, "no-index") else []
+
+
+def is_enabled(settings: Mapping[str, str], name: str) -> bool:
+    """Return the value of a boolean setting."""
+    return settings.get(name, "").lower() in ("1", "true", "t", "yes", "y", "on")

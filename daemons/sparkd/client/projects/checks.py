@@ -4,33 +4,31 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Sequence
+from pathlib import Path
 
 from packaging.requirements import Requirement
 from packaging.specifiers import InvalidSpecifier, SpecifierSet
 from packaging.utils import canonicalize_name
+from packaging.version import Version
 
-from . import finding, installing
+from . import finding, installing, locks
 from .documents import read_toml
-from .errors import BuildError
 from .platforms import PROVIDED, allows_minor
 from .pylock import Package
 from .tools import Tools
-from .values import Build, Dependencies, Project, Resolution, Unlocked
+from .values import Build, Dependencies, Project, Resolution, SourceKind, Unlocked
 
-
-def reject_or_warn(project: Project, tools: Tools, problem: str) -> None:
-    """Raise BuildError for --project. For --requirements alone, only print a warning."""
-    if not project.packages_only:
-        raise BuildError(problem)
-    tools.notice(f"warning: {problem}")
+#: A range that includes the last of these minor versions of Python 3 counts as unlimited.
+_PYTHON_MINORS = range(40)
 
 
 def check_declared_python(project: Project, tools: Tools) -> None:
     """Check that pyproject.toml and the dependency file allow the workers' Python."""
     check_python(project, tools, project.manifest.python_ranges, "pyproject.toml")
-    if project.source.suffix in (".py", ".toml") and project.source_name != "pyproject.toml":
-        document = read_toml(project.source)
-        check_python(project, tools, [document.text("requires-python") or document.text("project.requires-python")], project.source_name)
+    name = project.source_name.removesuffix(".lock")  # The lock of a script has the script's range.
+    if name.endswith((".py", ".toml")) and name != "pyproject.toml":
+        document = read_toml(project.root / name)
+        check_python(project, tools, [document.text("requires-python") or document.text("project.requires-python")], name)
 
 
 def check_python(project: Project, tools: Tools, ranges: Sequence[str], origin: str) -> None:
@@ -41,7 +39,23 @@ def check_python(project: Project, tools: Tools, ranges: Sequence[str], origin: 
     except InvalidSpecifier:  # uv reports an invalid range.
         return
     problem = f"{origin} requires Python {' or '.join(ranges)}, but the workers have Python {tools.platform.python}."
-    reject_or_warn(project, tools, f"{problem} Allow that version and lock the project again, or change the cluster's spark_python.")
+    steps = []
+    if not locks.is_lock(Path(origin)):
+        steps.append(f'change the Python range in {origin} to "{_widen(ranges, tools.platform.minor)}"')
+    if project.kind is SourceKind.LOCK:
+        steps.append(f"run `{locks.format_of(project.source).lock_command(project, tools.platform)}`")
+    remedy = f"If the code also works with Python {tools.platform.minor}, {', and '.join(steps)}."
+    alternative = "Otherwise an operator must change spark_python, which applies to all jobs."
+    project.reject_or_warn(f"{problem} {remedy} {alternative}", tools.notice)
+
+
+def _widen(ranges: Sequence[str], python: str) -> str:
+    """Return a range that also includes a minor version. It has an upper limit, because Poetry needs one if a dependency has one."""
+    minors = {Version(python).minor}
+    for versions in map(SpecifierSet, ranges):
+        minors.update(minor for minor in _PYTHON_MINORS if allows_minor(versions, f"3.{minor}"))
+    limit = "4" if _PYTHON_MINORS[-1] in minors else f"3.{max(minors) + 1}"
+    return f">=3.{min(minors)},<{limit}"
 
 
 def find_unmet(requirements: Iterable[Requirement], packages: Iterable[Package]) -> Requirement | None:
@@ -77,7 +91,7 @@ def _check_python_markers(project: Project, tools: Tools) -> None:
     requirements = project.requirements_file.requirements
     if any("python_" in str(each.marker) for each in requirements) and not tools.platform.select(requirements):
         problem = f"No package in {project.source_name} applies to {tools.platform}. Export the file again for that Python version."
-        reject_or_warn(project, tools, problem)
+        project.reject_or_warn(problem, tools.notice)
 
 
 def _report_missing(build: Build, resolution: Resolution, tools: Tools) -> None:
@@ -95,7 +109,7 @@ def _spark_ranges(dependencies: Dependencies, resolution: Resolution, tools: Too
     ranges: dict[str, SpecifierSet] = {}
     for requirement in declared + dependencies.direct:
         name = canonicalize_name(requirement.name)
-        ranges[name] = requirement.specifier
+        ranges[name] = ranges.get(name, SpecifierSet()) & requirement.specifier
     if not isinstance(listed, Unlocked):
         for package in resolution.packages:
             if package.name in PROVIDED and package.version:
@@ -113,4 +127,7 @@ def _report_spark(project: Project, ranges: dict[str, SpecifierSet], tools: Tool
         tools.notice(f"Skipping {skipped} in {project.source_name}, because the job uses {cluster}.")
         return
     warning = f"warning: {project.source_name} has {name}{requested}, but the job uses {cluster}. Test the project with that version."
+    is_for_spark_3 = any(allows_minor(requested, f"3.{minor}") for minor in range(6))
+    if is_for_spark_3 and any(Version(minor).major >= 4 for minor in tools.platform.spark):
+        warning += " Spark 4 fails on invalid casts and arithmetic. For Spark 3's results, pass --conf spark.sql.ansi.enabled=false."
     tools.notice(warning)

@@ -7,6 +7,8 @@ from pathlib import Path
 
 from ...secret_keys import redact_urls
 
+#: uv 0.11 omits hashes from a pylock.toml, and writes its paths relative to another directory.
+OLDEST_UV = "0.13"
 #: Builds get this missing compiler. An optional extension is then skipped, and a required extension fails without a long build.
 NO_COMPILER = "sparkd-builds-only-pure-python"
 COMPILED = (
@@ -14,8 +16,14 @@ COMPILED = (
     "wheel for the workers, or build a manylinux wheel with cibuildwheel or auditwheel and list that wheel."
 )
 UNREACHABLE = "Failed to fetch|Request failed|Git operation failed"
+_UV_DOWNGRADE_ADVICE = re.compile(r" ?Update `uv` by running.*")
 #: Patterns in a tool's output, each with the cause that it shows. The first match counts.
 CAUSES = (
+    (
+        "Required uv version",
+        f'required-version in pyproject.toml or uv.toml excludes the installed uv. Change that setting to ">={OLDEST_UV}", because sparkd '
+        "cannot use an older uv.",
+    ),
     (f"{NO_COMPILER}|built wheel .* is not compatible|mesonpy|maturin|scikit_build", f"A package has compiled code. {COMPILED}"),
     ("UnknownIssuer|invalid peer certificate", "The index's certificate is not trusted. Set PIP_CERT to the file with its CA."),
     ("401 Unauthorized|403 Forbidden|Missing credentials", "The index rejected the request. Put its login into its URL or ~/.netrc."),
@@ -23,7 +31,7 @@ CAUSES = (
     (UNREACHABLE, "A download failed. Check the network and the URL."),
     ("Failed to build", "A package's source does not build. Correct it, or use a version that has a wheel for the workers."),
     ("no wheels with a matching|only has wheels for", "A package has no wheel for this platform. Use another version."),
-    ("was not found in the", "A package is not on the index. Check its name, and the index settings of pip or uv."),
+    ("was not found in the", "A package is not on the index. Check its name, the index settings of pip or uv, and the index's login."),
     (
         "does not satisfy Python|requires Python",
         "A package needs another Python than the workers have. Use another version of the package.",
@@ -49,6 +57,7 @@ class ToolError(BuildError):
     def __init__(self, what: str, tool: str, output: str) -> None:
         self.output = " ".join(output.split())
         cause = next((f" {cause}" for pattern, cause in CAUSES if re.search(pattern, self.output)), "")
+        output = _UV_DOWNGRADE_ADVICE.sub("", output)
         lines = redact_urls(output).strip().splitlines()
         shown = lines if len(lines) <= 30 else [*lines[:5], "...", *lines[-24:]]
         super().__init__("\n".join([f"Cannot {what}.{cause} {tool} reported:", *shown]))

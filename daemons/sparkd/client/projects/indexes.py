@@ -5,23 +5,31 @@ A lock of Poetry or Pipenv assigns an index to each package. Those indexes are n
 
 from __future__ import annotations
 
+import contextlib
+import itertools
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from types import MappingProxyType
 
 from ... import pip_config
 from ...secret_keys import public_url, redact_urls
-from . import manifests, urls
+from . import manifests, requirements_file, urls
 from .documents import Table, read_toml
 from .errors import BuildError
+from .requirements_file import Line, RequirementsFile
 from .values import Notice, Project, SourceKind
+
+#: pip takes the best version from all indexes.
+BEST_MATCH = "unsafe-best-match"
+#: The first index that has a suitable version provides the package.
+FIRST_MATCH = "unsafe-first-match"
 
 
 @dataclass(frozen=True)
 class Indexes:
-    """Where packages come from."""
+    """Where packages come from, and which of their versions may be selected."""
 
     #: pip's settings by option name, after the project's files have been applied.
     pip: Mapping[str, str]
@@ -29,14 +37,36 @@ class Indexes:
     strategy: str
     #: The URLs that contain a login. uv omits logins from its results, so `resolving` restores them.
     logins: tuple[str, ...]
+    #: The URLs of the constraints files in pip's and uv's settings.
+    constraints: tuple[str, ...]
+    allows_prereleases: bool
+    #: The settings beyond `cache_key` that affect unpinned versions. The versions are selected again when these settings change.
+    fingerprint: str
 
     def uv_variables(self, with_pip_indexes: bool) -> dict[str, str]:
         """Return the settings as uv's environment variables. A command line would expose the logins."""
         settings = {key: value for key, value in self.pip.items() if with_pip_indexes or key not in pip_config.INDEX_SETTINGS}
         variables = pip_config.uv_variables(settings)
-        if self.strategy:
+        variables.pop("UV_INDEX_STRATEGY", None)
+        if self.strategy and with_pip_indexes:
             variables["UV_INDEX_STRATEGY"] = self.strategy
         return variables
+
+    def resolver_variables(self) -> dict[str, str]:
+        """Return the variables that apply only to the job's packages, and not to build backends or other tools."""
+        variables = {}
+        if self.constraints:
+            variables["UV_CONSTRAINT"] = " ".join(self.constraints)
+        if self.allows_prereleases:
+            variables["UV_PRERELEASE"] = "allow"
+        return variables
+
+    def pin_variables(self, locked_indexes: Sequence[str]) -> dict[str, str]:
+        """Return the variables with which uv finds the files of locked versions. A lock's indexes precede the configured indexes."""
+        if locked_indexes:
+            return {"UV_INDEX": " ".join(locked_indexes), "UV_INDEX_STRATEGY": FIRST_MATCH}
+        # The lock fixes the versions and hashes. All of pip's indexes are searched, because the first may lack the workers' wheel.
+        return {"UV_INDEX_STRATEGY": BEST_MATCH} if self.strategy else {}
 
     def cache_key(self) -> str:
         """Return a text without secrets that changes if other indexes are selected."""
@@ -51,12 +81,34 @@ def _is_index_variable(name: str) -> bool:
 def collect_indexes(project: Project, notice: Notice) -> Indexes:
     """Return the settings of a build. The project's files take precedence over pip's configuration."""
     configured = _read_pip_settings(notice)
+    constraints = () if project.kind is SourceKind.LOCK else _find_constraints(configured)
+    constraint_files = [requirements_file.read(Path(urls.path_of(url))) for url in constraints if url.startswith("file:")]
+    files = [*constraint_files, project.requirements_file]
+    lines = [line for file in files for line in file.lines]
+    uv_settings = _read_all_uv_settings(project.root)
+    if project.kind is SourceKind.SCRIPT:
+        uv_settings.append(read_toml(project.source).table("tool.uv"))
+
     pip = _apply_index_url(configured, project, notice)
-    uv = Table({}) if project.packages_only else manifests.read_uv_settings(project.root)
-    if uv.text("index-url") or any(index.get("default") for index in uv.tables("index")):
+    pip["trusted-host"] = " ".join([pip.get("trusted-host", ""), *(host for line in lines for host in line.trusted_hosts)])
+    if _has_default_uv_index(project):
         pip.pop("index-url", None)
-    strategy = (uv.text("index-strategy") or "first-index") if uv.tables("index") else ""
-    return Indexes(MappingProxyType(pip), strategy, _collect_logins(project, configured))
+    strategy = _select_strategy(project, pip, lines, uv_settings, notice)
+    allows_prereleases = _allows_prereleases(project, pip, lines, uv_settings)
+
+    fingerprint = [file.text for file in constraint_files]
+    if any(line.extra_index_urls for line in lines):
+        fingerprint.append(strategy)
+    if allows_prereleases:
+        fingerprint.append("--pre")
+    return Indexes(
+        pip=MappingProxyType(pip),
+        strategy=strategy,
+        logins=_collect_logins(project, files, configured),
+        constraints=(*constraints, *os.environ.get("UV_CONSTRAINT", "").split()),
+        allows_prereleases=allows_prereleases,
+        fingerprint="\n".join(fingerprint),
+    )
 
 
 def _read_pip_settings(notice: Notice) -> dict[str, str]:
@@ -80,11 +132,84 @@ def _apply_index_url(configured: Mapping[str, str], project: Project, notice: No
         notice(f"warning: pip's index {used} replaces the index in {project.source_name}. To use the file's index, pass --project.")
         return pip
     pip["index-url"] = index_url
+    pip.pop("extra-index-url", None)  # In pip, this option replaces all earlier indexes.
+    earlier_lines = itertools.takewhile(lambda line: not line.index_url, project.requirements_file.lines)
+    if any(line.extra_index_urls for line in earlier_lines):
+        notice(
+            f"warning: {project.source_name} has --extra-index-url before --index-url. pip ignores that extra index, but the job uses it. "
+            "To get the same versions from both, move --index-url to the first line."
+        )
     return pip
 
 
-def _collect_logins(project: Project, pip: Mapping[str, str]) -> tuple[str, ...]:
-    locations = list(project.requirements_file.locations)
+def _find_constraints(pip: Mapping[str, str]) -> tuple[str, ...]:
+    """Return the URLs of pip's constraints files. As in pip, a relative path starts at the current directory."""
+    locations = []
+    for location in pip.get("constraint", "").split():
+        if urls.is_url(location):
+            locations.append(location)
+        elif Path(location).exists():
+            locations.append(Path(location).absolute().as_uri())
+        else:
+            raise BuildError(f"The constraints file {location} does not exist. Correct PIP_CONSTRAINT or pip's setting constraint.")
+    return tuple(locations)
+
+
+def _read_all_uv_settings(root: Path) -> list[Table]:
+    """Return the tables from which `uv pip` takes its settings: those of the project and its parents, the user and the system."""
+    if os.environ.get("UV_CONFIG_FILE"):
+        tables = [read_toml(root / os.environ["UV_CONFIG_FILE"])]
+    elif os.environ.get("UV_NO_CONFIG", "").lower() in ("1", "true", "yes", "on"):
+        tables = []
+    else:
+        user = os.environ.get("XDG_CONFIG_HOME") or Path.home() / ".config"
+        system = (os.environ.get("XDG_CONFIG_DIRS") or "/etc/xdg").split(":")
+        tables = []
+        for directory in (root, *root.parents, *(Path(base, "uv") for base in (user, *system, "/etc"))):
+            with contextlib.suppress(BuildError, OSError):  # uv reports an invalid file if it needs that file.
+                tables.append(manifests.read_uv_settings(directory))
+    return tables + [table.table("pip") for table in tables]
+
+
+def _has_default_uv_index(project: Project) -> bool:
+    if project.packages_only:
+        return False
+    settings = manifests.read_uv_settings(project.root)
+    return settings.has("index-url") or any(index.get("default") for index in settings.tables("index"))
+
+
+def _select_strategy(project: Project, pip: Mapping[str, str], lines: Sequence[Line], uv_settings: Sequence[Table], notice: Notice) -> str:
+    """Return pip's strategy only for a requirements file. It would let a public package replace one from an index in uv's settings."""
+    has_uv_variables = any(map(os.environ.get, ("UV_INDEX", "UV_EXTRA_INDEX_URL", "UV_INDEX_STRATEGY")))
+    if has_uv_variables or any(map(_orders_indexes, uv_settings)):
+        return ""
+    # With any other strategy than its default, uv does not report a rejected login. A remote file may name an extra index.
+    if not pip.get("extra-index-url") and not any(line.extra_index_urls or urls.is_url(line.include) for line in lines):
+        return ""
+    if project.kind is SourceKind.REQUIREMENTS:
+        return BEST_MATCH
+    if project.kind in (SourceKind.MANIFEST, SourceKind.SCRIPT):
+        remedy = f"To take the newest version from any index, as pip does, set UV_INDEX_STRATEGY={BEST_MATCH}."
+        notice(f"For {project.source_name}, pip's extra indexes take precedence over its main index. {remedy}")
+    return FIRST_MATCH
+
+
+def _orders_indexes(uv_settings: Table) -> bool:
+    """Return whether uv's settings have a strategy, or an index that precedes the default index."""
+    if uv_settings.get("index-strategy") or uv_settings.get("extra-index-url"):
+        return True
+    return any(not index.get("default") for index in uv_settings.tables("index"))
+
+
+def _allows_prereleases(project: Project, pip: Mapping[str, str], lines: Sequence[Line], uv_settings: Sequence[Table]) -> bool:
+    is_set_for_uv = "UV_PRERELEASE" in os.environ or any(table.has("prerelease") for table in uv_settings)
+    if project.kind is not SourceKind.REQUIREMENTS or is_set_for_uv:
+        return False
+    return pip_config.is_enabled(pip, "pre") or any(line.allows_prereleases for line in lines)
+
+
+def _collect_logins(project: Project, files: Sequence[RequirementsFile], pip: Mapping[str, str]) -> tuple[str, ...]:
+    locations = [location for file in files for location in file.locations]
     if project.kind is SourceKind.SCRIPT or project.source.name == "pyproject.toml":
         locations += map(os.path.expandvars, manifests.find_logins(read_toml(project.source)))
     for value in pip.values():

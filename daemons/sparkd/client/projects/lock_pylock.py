@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 
-from . import pylock
+from packaging.tags import Tag
+from packaging.utils import InvalidWheelFilename, parse_wheel_filename
+
+from . import pylock, uv_resolver
 from .documents import Table, read_toml
+from .errors import ToolError
 from .manifests import Selection
 from .platforms import Platform
 from .pylock import Package
@@ -16,12 +21,47 @@ from .values import Locked, Project
 def read(project: Project, tools: Tools) -> Locked:
     """Return the locked packages that apply to the workers."""
     packages = select_packages(read_toml(project.source), project.source.parent, project.selection, tools.platform)
+    _check_wheels(project, packages, tools)
     return Locked(packages=packages)
 
 
-def lock_command(project: Project, _platform: Platform) -> str:
-    """Return the command that writes the lock again."""
-    return f"uv pip compile pyproject.toml -o {project.source_name}"
+def lock_command(project: Project, platform: Platform) -> str:
+    """Return the command that writes the lock again. Without --universal, uv would lock only the wheels for the client."""
+    inputs = ["pyproject.toml"] if project.manifest.dependencies else ["requirements.in", "requirements.txt", "setup.py"]
+    source = next((name for name in inputs if (project.root / name).is_file()), "pyproject.toml")
+    options = [f"--extra={name}" for name in project.selection.extras] + [f"--group={name}" for name in project.selection.groups]
+    options += ["--universal", f"--python-version={platform.python}", "-o", project.source_name]
+    return shlex.join(["uv", "pip", "compile", source, *options])
+
+
+def _check_wheels(project: Project, packages: tuple[Package, ...], tools: Tools) -> None:
+    """Detect a lock that was written for another platform, and therefore omits the wheels for the workers."""
+    supported = tools.platform.wheel_tags()
+    for package in packages:
+        wheels = package.select("wheels")
+        if not wheels or any(_is_supported(wheel.file_name, supported) for wheel in wheels):
+            continue
+        if package.select("sdist") and not _index_has_wheel(package, tools):  # A new lock would not differ.
+            continue
+        problem = f"{project.source_name} has wheels of {package.name} {package.version}, but none for {tools.platform}."
+        project.reject_or_warn(f"{problem} Run `{lock_command(project, tools.platform)}`, and submit again.", tools.notice)
+
+
+def _is_supported(wheel_name: str, supported: frozenset[Tag]) -> bool:
+    try:
+        *_, tags = parse_wheel_filename(wheel_name)
+    except InvalidWheelFilename:  # uv accepts or reports the name.
+        return True
+    return not supported.isdisjoint(tags)
+
+
+def _index_has_wheel(package: Package, tools: Tools) -> bool:
+    query = uv_resolver.Query(package.name, ("--no-deps",), f"{package.name}=={package.version}")
+    try:
+        uv_resolver.run(query.require_wheel(package.name), tools)
+    except ToolError:
+        return False
+    return True
 
 
 def select_packages(lock: Table, base: Path, selection: Selection, platform: Platform) -> tuple[Package, ...]:

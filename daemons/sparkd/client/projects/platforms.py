@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from packaging import tags
 from packaging.markers import Marker
 from packaging.requirements import Requirement
 from packaging.specifiers import SpecifierSet
@@ -65,6 +66,16 @@ class Platform:
         """Return whether the workers' Python is in a range. An unknown patch version may be any."""
         versions = SpecifierSet(requires_python)
         return allows_minor(versions, self.minor) if self.python == self.minor else versions.contains(self.python, prereleases=True)
+
+    def wheel_tags(self) -> frozenset[tags.Tag]:
+        """Return the tags of the wheels that the workers can load."""
+        machine, _, glibc_minor = self.name.partition("-manylinux_2_")
+        systems = ["linux", "manylinux1", "manylinux2010", "manylinux2014"]
+        systems += [f"manylinux_2_{minor}" for minor in range(int(glibc_minor) + 1)]
+        platforms = [f"{system}_{machine}" for system in systems]
+        version = Version(self.minor).release
+        interpreter = f"cp{self.minor.replace('.', '')}"
+        return frozenset((*tags.cpython_tags(version, [interpreter], platforms), *tags.compatible_tags(version, interpreter, platforms)))
 
     def matches(self, marker: Marker | str | None, **selection: str | frozenset[str]) -> bool:
         """Return whether an environment marker holds on the workers. `selection` sets extra, extras or dependency_groups."""

@@ -59,7 +59,7 @@ def _read_direct_requirements(project: Project, tools: Tools, wheel: Distributio
     requirements = parse_requirements(project.manifest.dependencies)
     offered = set(project.manifest.optional.extras)
     if wheel:
-        checks.check_python(project, tools, wheel.metadata.get_all("Requires-Python", ()), wheel.name)
+        checks.check_python(project, tools, wheel.metadata.get_all("Requires-Python", ()), "setup.py or setup.cfg")
         name = wheel.name
         requirements = parse_requirements(wheel.requires or ())
         offered.update(wheel.metadata.get_all("Provides-Extra", ()))
@@ -96,7 +96,7 @@ def _read_manifest(project: Project, tools: Tools, is_built: bool) -> Unlocked:
     has_unread_dependencies = manifest.has_poetry_dependencies and (is_static or not manifest.is_package)
     if has_unread_dependencies or manifest.has_poetry_indexes or (manifest.uses_poetry and groups):
         problem = "Only Poetry can resolve the dependencies in pyproject.toml. Run `poetry lock`, and submit with --project."
-        checks.reject_or_warn(project, tools, problem)
+        project.reject_or_warn(problem, tools.notice)
     if is_built and not is_static and not manifest.has_uv_sources:
         # The direct requirements of the new wheel are resolved instead, because uv's cached metadata could be stale.
         return Unlocked(groups, declared=declared, fingerprint=fingerprint)
@@ -114,7 +114,7 @@ def _read_requirements_file(project: Project, tools: Tools) -> Unlocked:
     file = project.requirements_file
     if any(not digest.startswith("sha256:") for line in file.lines for digest in line.hashes):
         problem = f"{project.source_name} has hashes other than SHA-256, which are not verified. Write the file again with SHA-256 hashes."
-        checks.reject_or_warn(project, tools, problem)
+        project.reject_or_warn(problem, tools.notice)
     groups = _group_options(project)
     if any(map(_is_editable_url, file.lines)):  # uv rejects such a line, so it reads a corrected copy.
         original = read_text(project.source)

@@ -30,6 +30,8 @@ _OPTIONS.add_argument("-i", "--index-url", default="")
 _OPTIONS.add_argument("--extra-index-url", action="append", default=[])
 _OPTIONS.add_argument("-f", "--find-links", action="append", default=[])
 _OPTIONS.add_argument("-r", "--requirement", "-c", "--constraint", dest="include", default="")
+_OPTIONS.add_argument("--trusted-host", action="append", default=[])
+_OPTIONS.add_argument("--pre", action="store_true")
 _OPTIONS.add_argument("--hash", action="append", default=[])
 
 
@@ -52,6 +54,8 @@ class Line:
     index_url: str
     extra_index_urls: tuple[str, ...]
     find_links: tuple[str, ...]
+    trusted_hosts: tuple[str, ...]
+    allows_prereleases: bool
 
 
 @dataclass(frozen=True)
@@ -125,6 +129,8 @@ def parse_line(line: str) -> Line:
         index_url=options.index_url,
         extra_index_urls=tuple(options.extra_index_url),
         find_links=tuple(options.find_links),
+        trusted_hosts=tuple(options.trusted_host),
+        allows_prereleases=options.pre,
     )
 
 

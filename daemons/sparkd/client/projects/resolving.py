@@ -9,7 +9,7 @@ from pathlib import Path
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from . import checks, pylock, urls, uv_resolver
+from . import pylock, urls, uv_resolver
 from .errors import BuildError, ToolError
 from .platforms import PROVIDED
 from .pylock import Package
@@ -53,12 +53,11 @@ def _resolve_pins(project: Project, pins: Sequence[Pin], tools: Tools) -> tuple[
 
 
 def _find_pinned_files(source_name: str, lines: Sequence[Line], indexes: Sequence[str], tools: Tools) -> tuple[Package, ...]:
-    """Return the files that have the locked hashes, and cache the result. `indexes` precede the configured indexes."""
+    """Return the files that have the locked hashes, and cache the result."""
     text = "".join(f"{line.text}\n" for line in lines)
     entry = uv_resolver.cache_entry(tools, text, " ".join(indexes))
-    variables = {"UV_INDEX": " ".join(indexes), "UV_INDEX_STRATEGY": "unsafe-first-match"} if indexes else {}
     query = uv_resolver.Query(source_name, ("--no-deps",), text)
-    candidates = pylock.read(entry) or uv_resolver.run(query, tools, variables=variables)
+    candidates = pylock.read(entry) or uv_resolver.run(query, tools, tools.indexes.pin_variables(indexes))
     packages = _apply_hashes(candidates, lines, source_name)
     tools.cache.store(entry, pylock.render_without_logins(packages))
     return packages
@@ -86,7 +85,7 @@ def _resolve_unlocked(
         return _resolve_source(project, source, added, tools, with_spark=True)
     except ToolError as error:
         problem = f"The packages of PySpark's extras are not installed. List them in {project.source_name} instead. {error}"
-        checks.reject_or_warn(project, tools, problem)
+        project.reject_or_warn(problem, tools.notice)
         return packages
 
 

@@ -16,13 +16,11 @@ from packaging.version import Version
 
 from ... import pip_config
 from .cache import Cache, sha256
-from .errors import NO_COMPILER, BuildError, ToolError
+from .errors import NO_COMPILER, OLDEST_UV, BuildError, ToolError
 from .indexes import Indexes
 from .platforms import Platform
 from .values import Notice
 
-#: uv 0.11 omits hashes from a pylock.toml, and writes its paths relative to another directory.
-OLDEST_UV = "0.13"
 WITHOUT_COMPILER = {"CC": NO_COMPILER, "CXX": NO_COMPILER}
 
 

@@ -39,7 +39,7 @@ def run(query: Query, tools: Tools, variables: Mapping[str, str] | None = None) 
     output = tools.cache.write_temporary("pylock.toml", pylock.render(query.preferred))
     options = [*query.arguments, "-", f"--output-file={output}", "--generate-hashes", "--no-universal"]
     options += [f"--only-binary={name}" for name in query.wheels_only]
-    environment = {**(variables or {}), **tools.setuptools_variables()}
+    environment = {**tools.indexes.resolver_variables(), **(variables or {}), **tools.setuptools_variables()}
     tools.uv_for_workers(f"resolve {query.source_name}", "pip compile", options, stdin=query.stdin, variables=environment)
     # uv names the omitted packages only in a comment at the end of the file.
     comment = output.read_text("utf-8").partition("excluded from the output:")[2]
@@ -60,7 +60,7 @@ def select_versions(query: Query, fingerprint: str, tools: Tools, with_spark: bo
     Packages from an index keep their versions while the query and `fingerprint` are unchanged. Without `with_spark`, PySpark is excluded,
     so that its large source distribution is not downloaded.
     """
-    entry = cache_entry(tools, (fingerprint, list(query.arguments)), query.stdin, with_spark)
+    entry = cache_entry(tools, (fingerprint + tools.indexes.fingerprint, list(query.arguments)), query.stdin, with_spark)
     previous = pylock.read(entry)
     excludes = tools.cache.write_temporary("excludes.txt", "py4j" if with_spark else "\n".join(PROVIDED))
     arguments = [*query.arguments, f"--excludes={excludes.as_uri()}"]

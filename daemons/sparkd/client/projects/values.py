@@ -10,6 +10,7 @@ from pathlib import Path
 
 from packaging.requirements import Requirement
 
+from .errors import BuildError
 from .manifests import Manifest, Selection
 from .pylock import Package
 from .requirements_file import Line, RequirementsFile
@@ -60,6 +61,12 @@ class Project:
     def source_name(self) -> str:
         """The source as messages name it."""
         return "the project" if self.kind is SourceKind.NONE else os.path.relpath(self.source, self.root)
+
+    def reject_or_warn(self, problem: str, notice: Notice) -> None:
+        """Raise BuildError for --project. For --requirements alone, only print a warning."""
+        if not self.packages_only:
+            raise BuildError(problem)
+        notice(f"warning: {problem}")
 
 
 @dataclass(frozen=True)

@@ -1,0 +1,155 @@
+"""A job gets the versions that pip installs. SPARKD_PIP_SEEDS sets the number of generated cases."""
+
+import json
+import os
+import random
+import ssl
+import sys
+
+import pytest
+from project_jobs import REQUIREMENTS, UV, pyproject, run, serving, tree
+from project_jobs import laptop as laptop
+from project_jobs import online as online
+from secure_web import SecureWeb
+from wheels import wheel
+
+from sparkd.client import ClientError
+from sparkd.client.projects import requirements_file
+
+VERSIONS = ("1.0", "2.0", "3.0", "4.0", "5.0rc1")
+
+
+def versions_from_pip():
+    options = ["--dry-run", "--ignore-installed", "--quiet", "--no-cache-dir", "--disable-pip-version-check", "--report=-"]
+    report = json.loads(run(sys.executable, "-m", "pip", "install", *options, "-r", "requirements.txt"))
+    return {f"{package['metadata']['name']}-{package['metadata']['version']}" for package in report["install"]}
+
+
+@pytest.mark.parametrize("seed", range(int(os.environ.get("SPARKD_PIP_SEEDS", "4"))))
+def test_generated_index_options_select_the_same_versions_as_pip(laptop, monkeypatch, seed):
+    rng = random.Random(seed)  # noqa: S311
+    names = [f"package{number}" for number in range(8)]
+    for name in names:
+        for index in ("company", "main"):
+            laptop.publish(name, "0.1", rng.choice(VERSIONS), index=index)
+        for index in rng.sample(("extra", "private", "configured"), 2):
+            laptop.publish(name, rng.choice(VERSIONS), index=index)
+        wheel(laptop.root / "wheels", name, rng.choice(VERSIONS[:2]))
+    options = [
+        f"{rng.choice(('-i ', '--index-url ', '--index-url='))}{laptop.url}/main",
+        f"--extra-index-url {laptop.url}/extra  # a comment",
+        f"--extra-index-url={laptop.url.replace('//', '//ada:${PASSWORD}@')}/private",
+        "--find-links wheels",
+        "--pre",
+        "-c limits.txt",
+    ]
+    lines = [option for option in options if rng.random() < 0.5]
+    split = rng.randrange(len(lines) + 1)
+    requirements = [name + rng.choice(("", "", "<4", "!=4.0", "==0.1")) for name in names]
+    laptop.write({"base.txt": "\n".join(lines[:split]), "requirements.txt": "\n".join(["-r base.txt", *lines[split:], *requirements])})
+    laptop.write({"limits.txt": "package0<2\npackage1<3", "pip-limits.txt": "package1<2\npackage2<2\npackage3<3\nunused==1"})
+    monkeypatch.setenv("PASSWORD", "sesame")
+    for name, value in {"PIP_EXTRA_INDEX_URL": f"{laptop.url}/configured", "PIP_CONSTRAINT": "pip-limits.txt"}.items():
+        if rng.random() < 0.6:
+            monkeypatch.setenv(name, value)
+    laptop.send()
+    assert {path.stem for path in laptop.job.parent.rglob("*.dist-info")} == versions_from_pip()
+
+
+@pytest.fixture
+def extra(laptop):
+    """The URL of an index with an old copy of a package."""
+    laptop.publish("rates", "2.0", "3.0")
+    laptop.publish("rates", "1.0", index="extra")
+    return f"{laptop.url}/extra"
+
+
+def test_an_extra_index_in_the_file_does_not_hide_the_main_index(laptop, extra):
+    for requirement, expected in (("rates", "3.0"), ("rates==2.0", "2.0")):
+        laptop.write({"requirements.txt": f"--extra-index-url {extra}\n{requirement}"})
+        assert laptop.output(*REQUIREMENTS, "requirements.txt") == expected
+
+
+def test_the_index_in_the_file_replaces_pips_extra_indexes(laptop, extra, monkeypatch):
+    monkeypatch.setenv("PIP_EXTRA_INDEX_URL", f"{laptop.url}/company")
+    laptop.write({"requirements.txt": f"-i {extra}\nrates"})
+    assert laptop.output() == "1.0"
+    laptop.write({"requirements.txt": f"--extra-index-url {laptop.url}/company\n-i {extra}\nrates"})
+    assert laptop.output() == "3.0" and "pip ignores that extra index" in laptop.notices
+
+
+@pytest.mark.parametrize(
+    ("path", "text"),
+    [
+        ("uv.toml", 'index-strategy = "first-index"'),
+        ("pyproject.toml", '[tool.uv.pip]\nindex-strategy = "first-index"'),
+        ("../config/uv/uv.toml", '[[index]]\nurl = "EXTRA"'),
+    ],
+)
+def test_pips_strategy_does_not_override_uvs_settings(laptop, extra, monkeypatch, path, text):
+    monkeypatch.setenv("PIP_EXTRA_INDEX_URL", extra)
+    laptop.write({"requirements.txt": "rates", path: text.replace("EXTRA", extra)})
+    assert laptop.output() == "1.0"
+
+
+def test_pips_strategy_applies_to_a_pyproject_only_on_request(laptop, extra, monkeypatch):
+    monkeypatch.setenv("PIP_EXTRA_INDEX_URL", extra)
+    laptop.write(pyproject("rates==2.0"))
+    assert laptop.output() == "2.0"
+    laptop.write(pyproject("rates"))
+    assert laptop.output() == "1.0" and "UV_INDEX_STRATEGY=unsafe-best-match" in laptop.notices
+    monkeypatch.setenv("UV_INDEX_STRATEGY", "unsafe-best-match")
+    assert laptop.output() == "3.0"
+
+
+def test_a_locked_version_is_found_if_the_extra_index_has_it_only_for_other_platforms(laptop, extra, monkeypatch):
+    monkeypatch.setenv("PIP_EXTRA_INDEX_URL", extra)
+    laptop.publish("rates", "2.0", index="extra", tag="py3-none-win_amd64")
+    laptop.write({"Pipfile.lock": json.dumps({"_meta": {}, "default": {"rates": {"version": "==2.0"}}})})
+    assert laptop.output() == "2.0"
+
+
+def test_pips_constraints_apply_unless_the_project_is_locked(laptop, monkeypatch):
+    laptop.publish("rates", "1.0", "2.0", "3.0")
+    laptop.write(pyproject("rates"))
+    monkeypatch.setenv("PIP_CONSTRAINT", "limits.txt")
+    with pytest.raises(ClientError, match="Correct PIP_CONSTRAINT"):
+        laptop.send()
+    for limit, expected in (("rates<2", "1.0"), ("rates<3", "2.0")):
+        laptop.write({"limits.txt": limit})
+        assert laptop.output() == expected
+    laptop.write({"Pipfile.lock": json.dumps({"_meta": {}, "default": {"rates": {"version": "==3.0"}}})})
+    assert laptop.output() == "3.0"
+    run(UV, "lock", "--index-url", f"{laptop.url}/company")
+    assert laptop.output() == "3.0"
+
+
+def test_an_untrusted_index_works_with_trusted_host_or_with_its_ca(laptop, monkeypatch):
+    laptop.publish("rates", "1.0", "2.0")
+    secure = SecureWeb(laptop.top)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(secure.master_key)
+    with serving(laptop.top / "indexes", tls) as url:
+        laptop.write({"requirements.txt": f"-i {url}/company\n--trusted-host 127.0.0.1\nrates<2"})
+        assert laptop.output() == "1.0"
+        laptop.write({"requirements.txt": f"-i {url}/company\nrates"})
+        with pytest.raises(ClientError, match="Set PIP_CERT"):
+            laptop.send()
+        monkeypatch.setenv("PIP_CERT", str(secure.ca.file))
+        assert laptop.output() == "2.0"
+
+
+@pytest.mark.parametrize(
+    ("text", "name", "location"),
+    [
+        ("My_Rates[s3]>=1 ; os_name == 'posix'", "my-rates", ""),
+        ("rates>=1.*", "rates", ""),
+        ("rates @ https://host/r.zip#egg=rates", "rates", "https://host/r.zip#egg=rates"),
+        ("rates-1-py3-none-any.whl", "", "rates-1-py3-none-any.whl"),
+        ("./my wheels/r.whl ; os_name == 'posix'", "", "./my wheels/r.whl"),
+    ],
+)
+def test_each_form_of_a_requirement_keeps_its_hashes(tmp_path, text, name, location):
+    tree(tmp_path, {"a.txt": "-r my file.txt", "my file.txt": f"{text} \\\r\n\t--hash=sha256:a --hash sha256:b # c".encode("utf-16")})
+    line = requirements_file.read(tmp_path / "a.txt").lines[-1]
+    assert (line.name, line.location, line.hashes) == (name, location, ("sha256:a", "sha256:b"))
