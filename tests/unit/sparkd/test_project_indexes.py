@@ -124,6 +124,15 @@ def test_pips_constraints_apply_unless_the_project_is_locked(laptop, monkeypatch
     assert laptop.output() == "3.0"
 
 
+@pytest.mark.parametrize("variable", ["UV_CONSTRAINT", "UV_OVERRIDE"])
+def test_uvs_variables_apply_together_with_pips_constraints(laptop, monkeypatch, variable):
+    laptop.publish("rates", "1.0", "2.0", "3.0")
+    laptop.write({"requirements.txt": "rates", "uv.txt": "rates!=3.0", "pip.txt": "rates!=2.0"})
+    monkeypatch.setenv(variable, "uv.txt")
+    monkeypatch.setenv("PIP_CONSTRAINT", "pip.txt")
+    assert laptop.output() == "1.0"
+
+
 def test_an_untrusted_index_works_with_trusted_host_or_with_its_ca(laptop, monkeypatch):
     laptop.publish("rates", "1.0", "2.0")
     secure = SecureWeb(laptop.top)

@@ -110,6 +110,21 @@ def test_a_wheel_instead_of_a_requirements_file(laptop):
     assert laptop.output() == "1.0"
 
 
+def test_an_empty_pylock(laptop):
+    laptop.publish("rates", index="public")
+    laptop.write({"pylock.toml": "", "requirements.txt": "rates"})
+    message = rejection(laptop)
+    Path("pylock.toml").unlink()
+    run_printed_command(message)
+    assert laptop.output() == "1.0"
+
+
+def test_inline_metadata_with_trailing_spaces_is_reported(laptop):
+    laptop.write({"main.py": '# /// script \n# dependencies = ["rates"]\n# ///\n'})
+    laptop.send()
+    assert "inline metadata of main.py is not used" in laptop.notices
+
+
 def test_a_jar_with_a_project(laptop):
     with pytest.raises(UsageError, match=r"pass --working-dir \. instead"):
         laptop.send(*PROJECT, "--jar", "a.jar", "--class", "Main")

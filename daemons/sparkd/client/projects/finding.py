@@ -33,7 +33,7 @@ def find_project(request: Request, notice: Notice) -> Project:
     if unknown:
         groups = ", ".join(manifest.optional.groups) or "none"
         raise BuildError(f"The project has no dependency group {min(unknown)}. Its groups are: {groups}.")
-    source = request.source or _find_script_source(request.script) or _find_source(request.root, manifest)
+    source = request.source or _find_script_source(request.script, notice) or _find_source(request.root, manifest)
     selection = request.selection
     if source:
         _reject_unsupported(source)
@@ -69,8 +69,14 @@ def _classify(source: Path | None) -> SourceKind:
     return SourceKind.SCRIPT if source.suffix == ".py" else SourceKind.REQUIREMENTS
 
 
-def _find_script_source(script: Path | None) -> Path | None:
-    if script is None or not read_toml(script).has("dependencies"):
+def _find_script_source(script: Path | None, notice: Notice) -> Path | None:
+    if script is None or not script.is_file():
+        return None
+    metadata = read_toml(script)
+    if not metadata.content and "# /// script" in map(str.rstrip, read_text(script).splitlines()):
+        remedy = "Put it between the lines `# /// script` and `# ///`, without trailing spaces."
+        notice(f"warning: The inline metadata of {script.name} is not used. {remedy}")
+    if not metadata.has("dependencies"):
         return None
     lock = Path(f"{script}.lock")
     return lock if lock.is_file() else script

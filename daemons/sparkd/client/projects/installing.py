@@ -92,7 +92,9 @@ def _install_packages(source_name: str, packages: Sequence[Package], tools: Tool
 def _run_install(name: str, arguments: Sequence[str], tools: Tools) -> Path:
     """Install into a new directory, adapt its files to the workers, and return the directory."""
     target = tools.cache.scratch()
-    tools.uv_for_workers(f"install {name}", "pip install", [f"--target={target}", "--link-mode=copy", "--no-deps", *arguments])
+    options = [f"--target={target}", "--link-mode=copy", "--no-deps", *arguments]
+    # The resolution has already applied these variables, and uv rejects them together with a pylock.toml.
+    tools.uv_for_workers(f"install {name}", "pip install", options, variables={"UV_CONSTRAINT": "", "UV_OVERRIDE": ""})
     for script in filter(Path.is_file, target.glob("bin/*")):
         script.write_bytes(_SHEBANG.sub(b"#!/usr/bin/env python3", script.read_bytes()))
     for record in target.glob("*.dist-info/RECORD"):

@@ -20,7 +20,10 @@ from .values import Locked, Project
 
 def read(project: Project, tools: Tools) -> Locked:
     """Return the locked packages that apply to the workers."""
-    packages = select_packages(read_toml(project.source), project.source.parent, project.selection, tools.platform)
+    lock = read_toml(project.source)
+    if not lock.content:
+        project.reject_or_warn(f"{project.source} is empty. Delete it, and run `{lock_command(project, tools.platform)}`.", tools.notice)
+    packages = select_packages(lock, project.source.parent, project.selection, tools.platform)
     _check_wheels(project, packages, tools)
     return Locked(packages=packages)
 
