@@ -12,16 +12,25 @@ import threading
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
 from wheels import wheel
 
-from sparkd.client.projects.platforms import Platform
-from sparkd.client.projects.tools import Tools
+from sparkd import pip_config
 from sparkd.commands import submit
 from sparkd.core.values import DriverDescription, Upload
 from sparkd.processes.launching import staging
 
 MINOR = "{}.{}".format(*sys.version_info)
 UV = str(Path(sys.executable).with_name("uv"))
+MAIN = {"main.py": "import rates; print(rates.VERSION)"}
+PROJECT = ("--project", ".")
+REQUIREMENTS = ("--working-dir", ".", "--py", "main.py", "--requirements")
+#: uv contains this backend, so a build needs no index.
+BUILT = '[build-system]\nrequires = ["uv_build"]\nbuild-backend = "uv_build"\n'
+
+
+def pyproject(*dependencies, name="shop", version="1.0", more=""):
+    return {"pyproject.toml": f'[project]\nname = "{name}"\nversion = "{version}"\ndependencies = {list(dependencies)}\n{more}'}
 
 
 def tree(root, files):
@@ -31,8 +40,8 @@ def tree(root, files):
     return root
 
 
-def run(*command, cwd=None):
-    done = subprocess.run(command, cwd=cwd, capture_output=True, text=True)
+def run(*command, cwd=None, env=None):
+    done = subprocess.run(command, cwd=cwd, env=env, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr + done.stdout
     return done.stdout.strip()
 
@@ -91,8 +100,10 @@ class Laptop:
             wheel(self.top / "indexes" / index / name, name, version, **options)
 
     def tool(self, *command):
-        with Tools(Platform.of(self.cluster), self.root, print) as tools:
-            tools.uv("run the tool", "tool run", *command)
+        """Run a tool from the index that this machine's pip uses."""
+        pip = pip_config.read(os.environ, "install")
+        variables = {"UV_SYSTEM_CERTS": "true", **pip_config.uv_variables(pip), **os.environ}
+        run(UV, "tool", "run", *pip_config.uv_options(pip), *command, env=variables | pip_config.certificates(pip, os.environ, self.top))
 
     def write(self, files):
         tree(self.root, files)
@@ -111,13 +122,30 @@ class Laptop:
         self._environment = asyncio.run(staging.place_uploads(description, self.job.parent, get, {})).environment
         return "driver"
 
-    def output(self, *options):
-        """Submit a job, and return its stdout. The job cannot read the project's directory. `notices` gets the command's stderr."""
-        submit.run(list(options or ("--project", ".", "--py", "main.py")))
+    def send(self, *options):
+        """Submit a job without running it. `notices` gets the command's stderr."""
+        submit.run(list(options or (*PROJECT, "--py", "main.py")))
         self.notices = self._capsys.readouterr().err
+
+    def output(self, *options):
+        """Submit a job, and return its stdout. The job cannot read the project's directory."""
+        self.send(*options)
         hidden = self.root.rename(self.top / "hidden")
         variables = [f"{name}={value}" for name, value in self._environment.items()]
         try:
             return run("env", *variables, sys.executable, self.described["resource"], *self.described["arguments"], cwd=self.job)
         finally:
             hidden.rename(self.root)
+
+
+@pytest.fixture
+def online(tmp_path, monkeypatch, capsys):
+    """A client that gets packaging tools from this machine's index."""
+    with serving(tmp_path / "indexes") as url:
+        yield Laptop(tmp_path, url, monkeypatch, capsys)
+
+
+@pytest.fixture
+def laptop(online):
+    online.write(MAIN)
+    return online.isolate()

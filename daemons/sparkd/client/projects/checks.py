@@ -1,0 +1,133 @@
+"""Compares a project with the workers' Python and Spark, and the built packages with the project's requirements."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+from packaging.requirements import Requirement
+from packaging.specifiers import InvalidSpecifier, SpecifierSet
+from packaging.utils import canonicalize_name
+from packaging.version import Version
+
+from . import finding, installing, locks
+from .documents import read_toml
+from .platforms import PROVIDED, allows_minor
+from .pylock import Package
+from .tools import Tools
+from .values import Build, Dependencies, Project, Resolution, SourceKind, Unlocked
+
+#: A range that includes the last of these minor versions of Python 3 counts as unlimited.
+_PYTHON_MINORS = range(40)
+
+
+def check_declared_python(project: Project, tools: Tools) -> None:
+    """Check that pyproject.toml and the dependency file allow the workers' Python."""
+    check_python(project, tools, project.manifest.python_ranges, "pyproject.toml")
+    name = project.source_name.removesuffix(".lock")  # The lock of a script has the script's range.
+    if name.endswith((".py", ".toml")) and name != "pyproject.toml":
+        document = read_toml(project.root / name)
+        check_python(project, tools, [document.text("requires-python") or document.text("project.requires-python")], name)
+
+
+def check_python(project: Project, tools: Tools, ranges: Sequence[str], origin: str) -> None:
+    """Check that one of the ranges allows the workers' Python. `origin` is the file that has the ranges."""
+    try:
+        if not ranges or any(map(tools.platform.may_satisfy, ranges)):
+            return
+    except InvalidSpecifier:  # uv reports an invalid range.
+        return
+    problem = f"{origin} requires Python {' or '.join(ranges)}, but the workers have Python {tools.platform.python}."
+    steps = []
+    if not locks.is_lock(Path(origin)):
+        steps.append(f'change the Python range in {origin} to "{_widen(ranges, tools.platform.minor)}"')
+    if project.kind is SourceKind.LOCK:
+        steps.append(f"run `{locks.format_of(project.source).lock_command(project, tools.platform)}`")
+    remedy = f"If the code also works with Python {tools.platform.minor}, {', and '.join(steps)}."
+    alternative = "Otherwise an operator must change spark_python, which applies to all jobs."
+    project.reject_or_warn(f"{problem} {remedy} {alternative}", tools.notice)
+
+
+def _widen(ranges: Sequence[str], python: str) -> str:
+    """Return a range that also includes a minor version. It has an upper limit, because Poetry needs one if a dependency has one."""
+    minors = {Version(python).minor}
+    for versions in map(SpecifierSet, ranges):
+        minors.update(minor for minor in _PYTHON_MINORS if allows_minor(versions, f"3.{minor}"))
+    limit = "4" if _PYTHON_MINORS[-1] in minors else f"3.{max(minors) + 1}"
+    return f">=3.{min(minors)},<{limit}"
+
+
+def find_unmet(requirements: Iterable[Requirement], packages: Iterable[Package]) -> Requirement | None:
+    """Return the first requirement that neither the packages nor Spark satisfy."""
+    versions = {package.name: package.version for package in packages}
+    for requirement in requirements:
+        name = canonicalize_name(requirement.name)
+        if name in PROVIDED:
+            continue
+        if name not in versions or (versions[name] and not requirement.specifier.contains(versions[name], prereleases=True)):
+            return requirement
+    return None
+
+
+def check_build(build: Build, dependencies: Dependencies, resolution: Resolution, tools: Tools) -> None:
+    """Report where the job's packages may differ from those that the user expects."""
+    project = build.project
+    if isinstance(dependencies.listed, Unlocked):
+        unmet = find_unmet(dependencies.direct, resolution.packages)
+        if unmet:
+            tools.notice(f"warning: The project requires {unmet}, which the packages of {project.source_name} do not satisfy.")
+    if not resolution.packages:
+        _check_python_markers(project, tools)
+    _report_spark(project, _spark_ranges(dependencies, resolution, tools), tools)
+    _report_missing(build, resolution, tools)
+    if not project.packages_only:
+        for path in finding.find_unused_files(project, has_packages=bool(installing.distributions(build.archive))):
+            tools.notice(f"warning: {os.path.relpath(path, project.root)} is not used. To use it, pass it with --requirements.")
+
+
+def _check_python_markers(project: Project, tools: Tools) -> None:
+    """Detect a requirements file that was exported for another Python, and whose markers therefore exclude every package."""
+    requirements = project.requirements_file.requirements
+    if any("python_" in str(each.marker) for each in requirements) and not tools.platform.select(requirements):
+        problem = f"No package in {project.source_name} applies to {tools.platform}. Export the file again for that Python version."
+        project.reject_or_warn(problem, tools.notice)
+
+
+def _report_missing(build: Build, resolution: Resolution, tools: Tools) -> None:
+    available = {*PROVIDED, *(package.name for package in resolution.packages)}
+    missing = sorted({canonicalize_name(each.name) for each in build.required} - available)
+    if missing:
+        names = ", ".join(missing)
+        tools.notice(f"warning: The installed packages need {names} on the workers, which {build.project.source_name} does not provide.")
+
+
+def _spark_ranges(dependencies: Dependencies, resolution: Resolution, tools: Tools) -> dict[str, SpecifierSet]:
+    """Return the versions that the project requests of each package that Spark provides."""
+    listed = dependencies.listed
+    declared = tools.platform.select(listed.declared) if isinstance(listed, Unlocked) else ()
+    ranges: dict[str, SpecifierSet] = {}
+    for requirement in declared + dependencies.direct:
+        name = canonicalize_name(requirement.name)
+        ranges[name] = ranges.get(name, SpecifierSet()) & requirement.specifier
+    if not isinstance(listed, Unlocked):
+        for package in resolution.packages:
+            if package.name in PROVIDED and package.version:
+                ranges[package.name] = SpecifierSet(f"=={package.version}")
+    return {name: ranges[name] for name in PROVIDED if name in ranges}
+
+
+def _report_spark(project: Project, ranges: dict[str, SpecifierSet], tools: Tools) -> None:
+    if not ranges:
+        return
+    cluster = f"the cluster's Spark {' or '.join(tools.platform.spark)}".strip()
+    name, requested = next(iter(ranges.items()))
+    if name == "py4j" or all(allows_minor(requested, minor) for minor in tools.platform.spark):
+        skipped = " and ".join(f"{package}{versions}" for package, versions in ranges.items())
+        tools.notice(f"Skipping {skipped} in {project.source_name}, because the job uses {cluster}.")
+        return
+    warning = f"warning: {project.source_name} has {name}{requested}, but the job uses {cluster}. Test the project with that version."
+    is_for_spark_3 = any(allows_minor(requested, f"3.{minor}") for minor in range(6))
+    if is_for_spark_3 and any(Version(minor).major >= 4 for minor in tools.platform.spark):
+        warning += " Spark 4 fails on invalid casts and arithmetic. For Spark 3's results, pass --conf spark.sql.ansi.enabled=false."
+    tools.notice(warning)
