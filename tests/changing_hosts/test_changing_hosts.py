@@ -8,6 +8,7 @@ import time
 from pathlib import Path
 
 import pytest
+import yaml
 from connect_servers import client_python
 from example_lab import ROOT, bundle_client, bundle_shell, committed_rows, copy_example, run, until
 from spark_programs import home_of
@@ -122,7 +123,9 @@ def lab(tmp_path_factory):
         run("scripts/lab", "up", "-i", lab.inventory)
         yield lab
     finally:
-        if not is_kept:
+        if is_kept:
+            run("podman", "kill", *yaml.safe_load((lab.inventory / "hosts.yml").read_text())["all"]["hosts"])
+        else:
             run("scripts/lab", "down", "-i", lab.inventory)
 
 
@@ -140,7 +143,7 @@ def test_a_host_whose_ids_are_taken_is_deployed_and_reported(lab):
 def test_the_manuals_repair_makes_the_ids_equal(lab):
     section = (ROOT / "docs/hosts.md").read_text().partition("### Change an account's id")[2]
     old_uid, old_gid = on_host("spark-a", "id -u spark; getent group spark-submit | cut -d: -f3").split()
-    on_host("spark-a", "userdel other; groupdel --force other")
+    on_host("spark-a", "userdel other")
     lab.drain("spark-a")
     lab.play("playbooks/stop.yml", "--limit", "spark-a")
     on_host("spark-a", re.search(r"```sh\n(.*?)```", section, re.DOTALL)[1])
