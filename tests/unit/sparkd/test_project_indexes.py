@@ -1,5 +1,6 @@
 """A job gets the versions that pip installs. SPARKD_PIP_SEEDS sets the number of generated cases."""
 
+import hashlib
 import json
 import os
 import random
@@ -7,14 +8,16 @@ import ssl
 import sys
 
 import pytest
-from project_jobs import REQUIREMENTS, UV, pyproject, run, serving, tree
+from project_jobs import MINOR, REQUIREMENTS, UV, pyproject, run, serving, tree
 from project_jobs import laptop as laptop
 from project_jobs import online as online
 from secure_web import SecureWeb
 from wheels import wheel
 
+from sparkd import pip_config
 from sparkd.client import ClientError
 from sparkd.client.projects import requirements_file
+from sparkd.secret_keys import redact_urls
 
 VERSIONS = ("1.0", "2.0", "3.0", "4.0", "5.0rc1")
 
@@ -131,6 +134,20 @@ def test_uvs_variables_apply_together_with_pips_constraints(laptop, monkeypatch,
     monkeypatch.setenv(variable, "uv.txt")
     monkeypatch.setenv("PIP_CONSTRAINT", "pip.txt")
     assert laptop.output() == "1.0"
+
+
+@pytest.mark.parametrize(("option", "expected"), [("", "2.0"), ("--extra-index-url EXTRA", "3.0")])
+def test_versions_that_0_4_0_cached_are_kept_unless_they_can_differ_from_pips(laptop, extra, option, expected):
+    text = f"{option.replace('EXTRA', extra)}\nrates"
+    laptop.write({"requirements.txt": text})
+    pip = pip_config.read(os.environ, "install")
+    indexes = redact_urls(repr(([], [pip.get(name) for name in ("index-url", "extra-index-url", "find-links", "no-index")])))
+    query = ((text, [str(laptop.root / "requirements.txt")]), "", False)
+    key = repr((f"Python {MINOR}.2 on x86_64-manylinux_2_36", (indexes, laptop.root, query)))
+    wheels = f'[{{"url" = "{laptop.url}/company/rates/rates-2.0-py3-none-any.whl", "hashes" = {{}}}}]'
+    entry = f'packages = [{{"version" = "2.0", "wheels" = {wheels}, "name" = "rates"}}]'
+    tree(laptop.top / "my cache/sparkd/requirements", {hashlib.sha256(key.encode()).hexdigest(): entry})
+    assert laptop.output() == expected
 
 
 def test_an_untrusted_index_works_with_trusted_host_or_with_its_ca(laptop, monkeypatch):

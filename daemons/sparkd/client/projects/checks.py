@@ -20,6 +20,8 @@ from .values import Build, Dependencies, Project, Resolution, SourceKind, Unlock
 
 #: A range that includes the last of these minor versions of Python 3 counts as unlimited.
 _PYTHON_MINORS = range(40)
+#: These versions satisfy Spark 4.0 to 4.3. A lock for Spark 3 often has older versions, which hide those of the cluster.
+_SPARK_4_PACKAGES = {"pandas": "pandas>=2.2,<3", "pyarrow": "pyarrow>=18"}
 
 
 def check_declared_python(project: Project, tools: Tools) -> None:
@@ -79,7 +81,7 @@ def check_build(build: Build, dependencies: Dependencies, resolution: Resolution
             tools.notice(f"warning: The project requires {unmet}, which the packages of {project.source_name} do not satisfy.")
     if not resolution.packages:
         _check_python_markers(project, tools)
-    _report_spark(project, _spark_ranges(dependencies, resolution, tools), tools)
+    _report_spark(project, _spark_ranges(dependencies, resolution, tools), resolution.packages, tools)
     _report_missing(build, resolution, tools)
     if not project.packages_only:
         for path in finding.find_unused_files(project, has_packages=bool(installing.distributions(build.archive))):
@@ -117,7 +119,7 @@ def _spark_ranges(dependencies: Dependencies, resolution: Resolution, tools: Too
     return {name: ranges[name] for name in PROVIDED if name in ranges}
 
 
-def _report_spark(project: Project, ranges: dict[str, SpecifierSet], tools: Tools) -> None:
+def _report_spark(project: Project, ranges: dict[str, SpecifierSet], packages: Sequence[Package], tools: Tools) -> None:
     if not ranges:
         return
     cluster = f"the cluster's Spark {' or '.join(tools.platform.spark)}".strip()
@@ -129,5 +131,14 @@ def _report_spark(project: Project, ranges: dict[str, SpecifierSet], tools: Tool
     warning = f"warning: {project.source_name} has {name}{requested}, but the job uses {cluster}. Test the project with that version."
     is_for_spark_3 = any(allows_minor(requested, f"3.{minor}") for minor in range(6))
     if is_for_spark_3 and any(Version(minor).major >= 4 for minor in tools.platform.spark):
-        warning += " Spark 4 fails on invalid casts and arithmetic. For Spark 3's results, pass --conf spark.sql.ansi.enabled=false."
+        warning += f" {_spark_4_remedy(packages)}"
     tools.notice(warning)
+
+
+def _spark_4_remedy(packages: Sequence[Package]) -> str:
+    """Return the changes with which a project for Spark 3 runs on Spark 4."""
+    remedy = "Spark 4 fails on invalid casts and arithmetic. For Spark 3's results, pass --conf spark.sql.ansi.enabled=false."
+    needed = [_SPARK_4_PACKAGES[package.name] for package in packages if package.name in _SPARK_4_PACKAGES]
+    if find_unmet(map(Requirement, needed), packages):
+        remedy += f" For toPandas and pandas UDFs, change the dependencies to {' and '.join(needed)}."
+    return remedy
