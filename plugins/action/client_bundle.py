@@ -111,6 +111,7 @@ class ActionModule(HostAction):
             if notice:
                 Display().warning(notice)
         computed = {"properties": properties, "files": [*files, *templates], "python": python, "packages": packages}
+        computed["spark_versions"] = [str(version) for version in (variables["spark_version"], *variables["spark_extra_versions"])]
         computed |= self._routes()
         return files | {template: self.render(f"client/{template}.j2", **computed).encode() for template in templates}
 

@@ -60,14 +60,23 @@ def test_pips_environment_overrides_its_files() -> None:
 
 
 @pytest.mark.parametrize(
-    ("python", "numpy", "warning"), [(OWN, "2.4.0", ""), ("3.1", "2.4.0", "Python 3.1"), (OWN, "1.26.4", "numpy==1.26.4")]
+    ("python", "numpy", "spark", "warning"),
+    [
+        (OWN, "2.4.0", ["4.3.0", "3.5.9"], ""),
+        ("3.1", "2.4.0", ["3.5.9"], "Python 3.1"),
+        (OWN, "1.26.4", ["3.5.9"], "numpy==1.26.4"),
+        (OWN, "2.4.0", ["4.3.0"], "pyspark==4.3.0"),
+    ],
 )
-def test_the_client_is_warned_about_its_python(tmp_path: Path, python: str, numpy: str, warning: str) -> None:
-    (tmp_path / "numpy-2.1.0.dist-info").mkdir()
-    (tmp_path / "numpy-2.1.0.dist-info/METADATA").write_text("Name: numpy\nVersion: 2.1.0\n")
+def test_the_client_is_warned_about_its_python(tmp_path: Path, python: str, numpy: str, spark: list[str], warning: str) -> None:
+    for name, version in (("numpy", "2.1.0"), ("pyspark", "3.5.1")):
+        (tmp_path / f"{name}-{version}.dist-info").mkdir()
+        (tmp_path / f"{name}-{version}.dist-info/METADATA").write_text(f"Name: {name}\nVersion: {version}\n")
     engine = jinja2.Environment()  # noqa: S701
     engine.filters["to_json"] = json.dumps
-    script = engine.from_string(TEMPLATE.read_text()).render(computed={"python": python, "packages": {"numpy": numpy}})
+    script = engine.from_string(TEMPLATE.read_text()).render(
+        computed={"python": python, "packages": {"numpy": numpy}, "spark_versions": spark}
+    )
     done = subprocess.run([sys.executable, "-c", script], cwd=tmp_path, capture_output=True, text=True, check=True)
     assert warning in done.stderr and bool(done.stderr) == bool(warning)
 

@@ -21,6 +21,7 @@ import org.apache.spark.TaskContext;
  */
 final class WriteCheck {
     static final String REMEDIES = "Use a directory that all hosts mount, or a URL such as s3a: or hdfs:. "
+            + "For saveAsTable, an operator must set spark_warehouse_dir to such a location. "
             + "Without shared storage, use a relative path, and run the job on one host with `sparkd submit --output PATH`.";
     private static final String KEY = "spark.sparkd.checkLocalWrites";
     private static final Pattern BATCH = Pattern.compile(
