@@ -124,7 +124,7 @@ def lab(tmp_path_factory):
         yield lab
     finally:
         if is_kept:
-            run("podman", "kill", *yaml.safe_load((lab.inventory / "hosts.yml").read_text())["all"]["hosts"])
+            run("podman", "stop", *yaml.safe_load((lab.inventory / "hosts.yml").read_text())["all"]["hosts"])
         else:
             run("scripts/lab", "down", "-i", lab.inventory)
 
@@ -214,8 +214,8 @@ def test_a_dead_master_is_replaced_under_a_new_name(lab):
     status = lab.healthy_status()
     assert {status["leader"], *status["standbys"]} == {"spark-b", "spark-c", "spark-d"}
     for host in ("spark-b", "spark-c"):
-        known = on_host(host, "find /var/lib/spark-master -name store.json -exec cat {} +")
-        assert f"{NETWORK}.14" in known and f"{NETWORK}.11" not in known
+        record = json.loads(on_host(host, "find /var/lib/spark-master -name store.json -exec cat {} +"))
+        assert f"spark://{NETWORK}.14:7077" in record["masters"] and f"spark://{NETWORK}.11:7077" not in record["masters"]
     assert records and records <= lab.finished_records()
 
 
