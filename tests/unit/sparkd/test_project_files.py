@@ -92,3 +92,19 @@ def test_links_submodules_and_empty_directories_are_uploaded_without_ignored_fil
         expected |= {f"lib/{name}/", f"lib/{name}/new.py"}
     tree(root, {".gitignore": ".env\n*.log", "lib/empty/old.log": ""})
     assert {name for name in select_files(root, print, is_project=True).paths if name.startswith("lib/")} == expected
+
+
+def test_a_submodule_whose_git_directory_was_deleted_is_uploaded(root):
+    library = tree(root / "vendor", {"lib/a.py": ""})
+    run("sh", "-c", "git init && git add . && git -c user.name=a -c user.email=a@example.org commit -m first", cwd=library)
+    run("sh", "-c", "git add vendor && rm -rf vendor/.git", cwd=root)
+    tree(root, {".gitignore": ".env", "vendor/lib/.env": ""})
+    assert "vendor/lib/a.py" in selected(root, is_project=True)
+    assert selected(library, is_project=True) == {"lib/a.py"}
+    assert selected(library / "lib", is_project=True) == {"a.py"}
+
+
+def test_the_outer_ignore_rules_apply_in_a_git_hook(root, monkeypatch):
+    tree(root, {".gitignore": ".env\n*.pem"})
+    monkeypatch.setenv("GIT_DIR", str(root / ".git"))
+    assert selected(root / "data/raw", is_project=True) == {"a.py", "top.csv", "Export.CSV"}

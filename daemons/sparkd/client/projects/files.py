@@ -128,6 +128,7 @@ class _Selector:
         self._is_project = is_project
         self._top = git.find_top(root)
         self._ignores_case = self._top is not None and git.ignores_case(root)
+        self._submodules = git.list_submodules(self._top) if self._top and is_project else frozenset()
         self._git_names: set[str] = set()  # These are the files that git lists, and their directories.
         self._sparkdignore_files: list[IgnoreFile] = []
         self._paths = _find_output_directories(root, outputs)
@@ -154,7 +155,8 @@ class _Selector:
             return _Scope(self._read_rules(root, *global_files), is_listed=False)
         # If a link leads to the root, git applies the rules of the link's target instead of these rules.
         is_direct = root.resolve() == top.resolve() / root.relative_to(top)
-        return _Scope(rules, is_listed=has_git and is_direct and self._add_git_names(git.list_untracked(root)))
+        can_list = has_git and is_direct and not any(map(root.is_relative_to, self._submodules))
+        return _Scope(rules, is_listed=can_list and self._add_git_names(git.list_untracked(root)))
 
     def _is_root_ignored(self, rules: tuple[IgnoreFile, ...], parents: list[Path]) -> bool:
         if any(excludes(rules, directory, is_directory=True) for directory in (*parents, self._root)):
@@ -210,7 +212,8 @@ class _Selector:
         if parent.is_listed and path.is_file():
             return is_in_git, parent
         is_ignored = parent.is_ignored or bool(excludes(parent.rules, path, is_directory))
-        is_listed = parent.is_listed and not path.is_symlink() and not os.access(path / ".git", os.F_OK)
+        is_repository = path in self._submodules or os.access(path / ".git", os.F_OK)
+        is_listed = parent.is_listed and not path.is_symlink() and not is_repository
         return is_in_git or not is_ignored, replace(parent, is_ignored=is_ignored, is_listed=is_listed)
 
     def _evaluate_for_working_dir(self, path: Path, parent: _Scope) -> tuple[bool, _Scope]:

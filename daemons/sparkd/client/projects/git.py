@@ -7,12 +7,17 @@ import shutil
 import subprocess
 from pathlib import Path
 
+#: git sets these variables for hooks. With GIT_DIR, git treats the current directory as the top, and skips the outer ignore files.
+_REPOSITORY_VARIABLES = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_COMMON_DIR")
+_SUBMODULE_MODE = "160000"
+
 
 def _run(directory: Path, *arguments: str) -> str | None:
     """Return git's output, or None if git is missing or fails."""
     if not shutil.which("git"):
         return None
-    result = subprocess.run(["git", *arguments], cwd=directory, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    environment = {name: value for name, value in os.environ.items() if name not in _REPOSITORY_VARIABLES}
+    result = subprocess.run(["git", *arguments], cwd=directory, env=environment, stdin=subprocess.DEVNULL, capture_output=True, check=False)
     return None if result.returncode else os.fsdecode(result.stdout).rstrip("\n")
 
 
@@ -45,6 +50,12 @@ def list_tracked(directory: Path) -> list[str] | None:
 def list_untracked(directory: Path) -> list[str] | None:
     """Return the untracked files that are not ignored, or None if git fails. git enters neither links nor other repositories."""
     return _list_files(directory, "--others", "--exclude-standard")
+
+
+def list_submodules(top: Path) -> frozenset[Path]:
+    """Return the directories that git records as submodules. git lists no untracked files there, even if the directory has no .git."""
+    entries = _list_files(top, "--stage") or []
+    return frozenset(top / entry.partition("\t")[2] for entry in entries if entry.startswith(_SUBMODULE_MODE))
 
 
 def _list_files(directory: Path, *options: str) -> list[str] | None:
