@@ -76,7 +76,9 @@ def test_an_extra_index_in_the_file_does_not_hide_the_main_index(laptop, extra):
 def test_the_index_in_the_file_replaces_pips_extra_indexes(laptop, extra, monkeypatch):
     monkeypatch.setenv("PIP_EXTRA_INDEX_URL", f"{laptop.url}/company")
     laptop.write({"requirements.txt": f"-i {extra}\nrates"})
-    assert laptop.output() == "1.0"
+    assert laptop.output() == "1.0" and f"replaces the configured extra index {laptop.url}/company" in laptop.notices
+    laptop.write({"requirements.txt": f"-i {extra}\n--extra-index-url {laptop.url}/company\nrates"})
+    assert laptop.output() == "3.0" and "replaces" not in laptop.notices
     laptop.write({"requirements.txt": f"--extra-index-url {laptop.url}/company\n-i {extra}\nrates"})
     assert laptop.output() == "3.0" and "pip ignores that extra index" in laptop.notices
 
@@ -103,6 +105,23 @@ def test_pips_strategy_applies_to_a_pyproject_only_on_request(laptop, extra, mon
     assert laptop.output() == "1.0" and "UV_INDEX_STRATEGY=unsafe-best-match" in laptop.notices
     monkeypatch.setenv("UV_INDEX_STRATEGY", "unsafe-best-match")
     assert laptop.output() == "3.0"
+    monkeypatch.delenv("UV_INDEX_STRATEGY")
+    laptop.write(pyproject("rates", more='[tool.uv]\nindex-strategy = "unsafe-best-match"'))
+    assert laptop.output() == "3.0" and "take precedence" not in laptop.notices
+
+
+def test_a_login_that_an_extra_index_rejects_is_reported(laptop, monkeypatch, capsys):
+    laptop.publish("rates", "3.0")
+    laptop.publish("rates", "4.0", index="private")
+    monkeypatch.setenv("PIP_EXTRA_INDEX_URL", f"{laptop.url.replace('//', '//ada:expired@')}/private")
+    laptop.write({"requirements.txt": "rates==4.0"})
+    with pytest.raises(ClientError):
+        laptop.send()
+    assert "/private rejected the login" in capsys.readouterr().err
+    laptop.write({"requirements.txt": "rates"})
+    assert laptop.output() == "3.0" and "rejected the login" in laptop.notices and "expired" not in laptop.notices
+    monkeypatch.setenv("PIP_EXTRA_INDEX_URL", f"{laptop.url.replace('//', '//ada:sesame@')}/private")
+    assert laptop.output() == "4.0" and "rejected" not in laptop.notices
 
 
 def test_a_locked_version_is_found_if_the_extra_index_has_it_only_for_other_platforms(laptop, extra, monkeypatch):

@@ -132,7 +132,11 @@ def _apply_index_url(configured: Mapping[str, str], project: Project, notice: No
         notice(f"warning: pip's index {used} replaces the index in {project.source_name}. To use the file's index, pass --project.")
         return pip
     pip["index-url"] = index_url
-    pip.pop("extra-index-url", None)  # In pip, this option replaces all earlier indexes.
+    replaced = pip.pop("extra-index-url", "").split()  # In pip, --index-url replaces all earlier indexes.
+    unused = set(map(public_url, replaced)) - set(map(public_url, project.requirements_file.locations))
+    for url in sorted(unused):
+        remedy = "To use both, add --extra-index-url after that line."
+        notice(f"As in pip, --index-url in {project.source_name} replaces the configured extra index {url}. {remedy}")
     earlier_lines = itertools.takewhile(lambda line: not line.index_url, project.requirements_file.lines)
     if any(line.extra_index_urls for line in earlier_lines):
         notice(

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from ...secret_keys import public_url
 from . import pylock
 from .errors import UNREACHABLE, ToolError
 from .platforms import PROVIDED
@@ -15,6 +16,7 @@ from .pylock import Package
 from .tools import Tools
 
 _FAILED_BUILD = re.compile(r"Failed to [a-z ]*build `([\w.-]+)==")
+_REJECTED_LOGIN = re.compile(r"index URL \((\S+)\) could not be queried[^(]*\(401 Unauthorized\)")
 
 
 @dataclass(frozen=True)
@@ -68,18 +70,47 @@ def select_versions(query: Query, fingerprint: str, tools: Tools, with_spark: bo
     preferred = tuple(package for package in previous if not _can_change(package))
     query = replace(query, arguments=tuple(arguments), preferred=preferred)
     try:
-        packages = _run_allowing_sources(query, previous, tools) if with_spark else run(query.require_wheel(":all:"), tools)
+        packages = _run_with_fallbacks(query, previous, tools, with_spark)
+    except ToolError as error:
+        if not re.search(UNREACHABLE, error.output):
+            _report_rejected_login(query, tools)
+        raise
+    if _versions(packages) != _versions(previous) and _report_rejected_login(query, tools):
+        return packages  # Cached versions would remain after the user has corrected the login.
+    tools.cache.store(entry, pylock.render_without_logins(packages))
+    return packages
+
+
+def _run_with_fallbacks(query: Query, previous: tuple[Package, ...], tools: Tools, with_spark: bool) -> tuple[Package, ...]:
+    """Resolve with wheels, or else with source distributions. Return the previous packages if an index is unreachable."""
+    try:
+        return _run_allowing_sources(query, previous, tools) if with_spark else run(query.require_wheel(":all:"), tools)
     except ToolError as error:
         is_unreachable = re.search(UNREACHABLE, error.output)
         if is_unreachable and previous:
             tools.notice(f"warning: A package source is unreachable, so {query.source_name} has the versions of the last submission.")
-            packages = previous
-        elif is_unreachable or with_spark:
+            return previous
+        if is_unreachable or with_spark:
             raise
-        else:
-            packages = _run_allowing_sources(query, previous, tools)
-    tools.cache.store(entry, pylock.render_without_logins(packages))
-    return packages
+        return _run_allowing_sources(query, previous, tools)
+
+
+def _versions(packages: Sequence[Package]) -> set[tuple[str, str]]:
+    return {(package.name, package.version) for package in packages}
+
+
+def _report_rejected_login(query: Query, tools: Tools) -> bool:
+    """Warn and return True if an index rejects its login. This resolves again, because only uv's default strategy reports a rejection."""
+    if not tools.indexes.strategy:
+        return False
+    try:
+        run(query.require_wheel(":all:"), tools, {"UV_INDEX_STRATEGY": "first-index"})
+    except ToolError as error:
+        if rejected := _REJECTED_LOGIN.search(error.output):
+            problem = f"The index {public_url(rejected[1])} rejected the login, so packages come only from the other indexes."
+            tools.notice(f"warning: {problem} Put a valid login into its URL or ~/.netrc.")
+            return True
+    return False
 
 
 def _can_change(package: Package) -> bool:
