@@ -84,14 +84,11 @@ def certificates(settings: Mapping[str, str], environ: Mapping[str, str], scratc
 
 
 def uv_variables(settings: Mapping[str, str]) -> dict[str, str]:
-    """Return uv's environment variables for pip's settings."""
+    """Return uv's environment variables for pip's settings. The caller selects the index strategy."""
     words = {key: [os.path.expanduser(word) for word in settings.get(key, "").split()] for key in VARIABLES}  # noqa: PTH111 May be a URL.
     words["timeout"] = [word.partition(".")[0] for word in words["timeout"]]
     words["keyring-provider"] = ["subprocess" for word in words["keyring-provider"] if word in ("import", "subprocess")]
-    found = {VARIABLES[key]: ("," if key == "find-links" else " ").join(values) for key, values in words.items() if values}
-    if "UV_EXTRA_INDEX_URL" in found:  # pip takes the best version from all its indexes. uv would use only the first that has the name.
-        found["UV_INDEX_STRATEGY"] = "unsafe-best-match"
-    return found
+    return {VARIABLES[key]: ("," if key == "find-links" else " ").join(values) for key, values in words.items() if values}
 
 
 def uv_options(settings: Mapping[str, str]) -> list[str]:

@@ -102,7 +102,7 @@ class Laptop:
     def tool(self, *command):
         """Run a tool from the index that this machine's pip uses."""
         pip = pip_config.read(os.environ, "install")
-        variables = {"UV_SYSTEM_CERTS": "true", **pip_config.uv_variables(pip), **os.environ}
+        variables = {"UV_SYSTEM_CERTS": "true", "UV_INDEX_STRATEGY": "unsafe-best-match", **pip_config.uv_variables(pip), **os.environ}
         run(UV, "tool", "run", *pip_config.uv_options(pip), *command, env=variables | pip_config.certificates(pip, os.environ, self.top))
 
     def write(self, files):

@@ -9,6 +9,7 @@ import pytest
 from project_jobs import tree
 from wheels import wheel
 
+from sparkd import pip_config
 from sparkd.client import ClientError, requirements
 from sparkd.client.projects import packing
 from sparkd.client.projects.files import project_files
@@ -152,7 +153,9 @@ def test_a_version_is_found_on_any_of_pips_indexes(tmp_path, monkeypatch):
 def test_pips_index_settings_are_passed_to_uv():
     listing = "global.index-url='https://a/simple'\nglobal.cert='/old'\ninstall.find-links='\\n/a\\n/b'\n"
     expected = {"UV_INDEX_URL": "https://a/simple", "UV_FIND_LINKS": "/a,/b", "SSL_CERT_FILE": "/new"}
-    assert requirements.pip_settings(listing, {"PIP_CERT": "/new"}) == expected
+    settings = pip_config.effective(pip_config.parse_listing(listing), {"PIP_CERT": "/new"}, "install")
+    assert pip_config.uv_variables(settings) == expected
+    assert pip_config.uv_variables({"extra-index-url": "https://b"}) == {"UV_EXTRA_INDEX_URL": "https://b"}
 
 
 def test_an_invalid_pattern_matches_nothing_as_in_git(tmp_path):

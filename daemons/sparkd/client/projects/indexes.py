@@ -47,7 +47,6 @@ class Indexes:
         """Return the settings as uv's environment variables. A command line would expose the logins."""
         settings = {key: value for key, value in self.pip.items() if with_pip_indexes or key not in pip_config.INDEX_SETTINGS}
         variables = pip_config.uv_variables(settings)
-        variables.pop("UV_INDEX_STRATEGY", None)
         if self.strategy and with_pip_indexes:
             variables["UV_INDEX_STRATEGY"] = self.strategy
         return variables
@@ -183,7 +182,11 @@ def _has_default_uv_index(project: Project) -> bool:
 
 
 def _select_strategy(project: Project, pip: Mapping[str, str], lines: Sequence[Line], uv_settings: Sequence[Table], notice: Notice) -> str:
-    """Return pip's strategy only for a requirements file. It would let a public package replace one from an index in uv's settings."""
+    """Return the strategy for pip's extra indexes, or "" if there are none or uv's own settings order the indexes.
+
+    Only a requirements file gets BEST_MATCH, which lets a public package replace a private package. For the versions of a lock,
+    `Indexes.pin_variables` overrides the result.
+    """
     has_uv_variables = any(map(os.environ.get, ("UV_INDEX", "UV_EXTRA_INDEX_URL", "UV_INDEX_STRATEGY")))
     if has_uv_variables or any(map(_orders_indexes, uv_settings)):
         return ""
