@@ -34,7 +34,10 @@ def target(pythons: Mapping[str, str]) -> tuple[str, str]:
     platforms = [text.split() for text in pythons]
     if len({(version, machine) for version, machine, _ in platforms}) > 1:
         listed = ", ".join(f"{host} has Python {' on '.join(text.split()[:2])}" for text, host in sorted(pythons.items()))
-        raise BuildError(f"Cannot build the requirements, because the workers differ: {listed}. Use spark_python_packages instead.")
+        raise BuildError(
+            f"Cannot build the requirements, because the workers differ: {listed}. During an operating system upgrade, an operator "
+            "must drain the workers of one version, because builds ignore drained workers. Otherwise use spark_python_packages."
+        )
     oldest = min(int(glibc.split(".")[1]) for _, _, glibc in platforms)
     return platforms[0][0], f"{platforms[0][1]}-manylinux_2_{max(minor for minor in GLIBC_MINORS if minor <= max(oldest, 17))}"
 
