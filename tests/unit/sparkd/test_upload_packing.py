@@ -9,6 +9,7 @@ import pytest
 from project_jobs import tree
 from wheels import wheel
 
+from sparkd import pip_config
 from sparkd.client import ClientError, requirements
 from sparkd.client.projects import packing
 from sparkd.client.projects.files import project_files
@@ -127,6 +128,7 @@ def test_requirements_are_built_once_for_the_workers_platform(tmp_path, index):
     ("text", "pythons", "error"),
     [
         ("x", {"3.11 x86_64 2.36": "a", "3.12 x86_64 2.39": "b"}, "a has Python 3.11 on x86_64, b has Python 3.12 on x86_64"),
+        ("x", {"3.11 x86_64 2.36": "a", "3.13 x86_64 2.41": "b"}, "operating system upgrade.* drain the workers of one version"),
         ("x", {}, "no worker"),
         ("-e .", {"3.11 x86_64 2.36": "a"}, "does not appear to be a Python project"),
         ("nosuchpackage", {"3.11 x86_64 2.36": "a"}, "nosuchpackage"),
@@ -152,7 +154,9 @@ def test_a_version_is_found_on_any_of_pips_indexes(tmp_path, monkeypatch):
 def test_pips_index_settings_are_passed_to_uv():
     listing = "global.index-url='https://a/simple'\nglobal.cert='/old'\ninstall.find-links='\\n/a\\n/b'\n"
     expected = {"UV_INDEX_URL": "https://a/simple", "UV_FIND_LINKS": "/a,/b", "SSL_CERT_FILE": "/new"}
-    assert requirements.pip_settings(listing, {"PIP_CERT": "/new"}) == expected
+    settings = pip_config.effective(pip_config.parse_listing(listing), {"PIP_CERT": "/new"}, "install")
+    assert pip_config.uv_variables(settings) == expected
+    assert pip_config.uv_variables({"extra-index-url": "https://b"}) == {"UV_EXTRA_INDEX_URL": "https://b"}
 
 
 def test_an_invalid_pattern_matches_nothing_as_in_git(tmp_path):
