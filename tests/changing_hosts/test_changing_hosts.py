@@ -198,6 +198,7 @@ def test_a_stream_and_a_connect_session_keep_writing_through_package_updates(lab
     driver = lab.client().driver(stream)
     lab.client().kill(stream)
     assert (driver["state"], driver["attempt"]) == ("RUNNING", 1)
+    until(lambda: lab.client().driver(stream)["ended_ms"], "the end of the stream")
     numbers = sorted(row["id"] for row in committed_rows(stream_table))
     assert numbers == list(range(len(numbers)))
     print(f"The stream wrote {len(numbers)} rows and the Connect session {written}, each once.")
