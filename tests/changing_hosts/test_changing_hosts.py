@@ -124,6 +124,7 @@ def lab(tmp_path_factory):
         yield lab
     finally:
         if is_kept:
+            run("ansible", "-i", lab.inventory, "all", "-m", "meta", "-a", "reset_connection")
             run("podman", "stop", *yaml.safe_load((lab.inventory / "hosts.yml").read_text())["all"]["hosts"])
         else:
             run("scripts/lab", "down", "-i", lab.inventory)

@@ -6,6 +6,7 @@ import contextlib
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
+from .. import pip_config
 from .projects import building, platforms
 from .projects.cache import open_cache
 from .projects.errors import BuildError
@@ -27,6 +28,15 @@ def target(pythons: Mapping[str, str]) -> tuple[str, str]:
     """Return the workers' Python version and uv's name for their platform. Raises ClientError."""
     with as_client_error():
         return platforms.target(pythons)
+
+
+def pip_settings(listing: str, environ: Mapping[str, str]) -> dict[str, str]:
+    """Return uv's variables for the output of `pip config list` and for pip's variables."""
+    settings = pip_config.effective(pip_config.parse_listing(listing), environ, "install")
+    variables = pip_config.uv_variables(settings)
+    if "UV_EXTRA_INDEX_URL" in variables:
+        variables["UV_INDEX_STRATEGY"] = "unsafe-best-match"
+    return variables | {key: settings[key] for key in settings.keys() & {"no-index"}}
 
 
 def build(requirements: Path, pythons: Mapping[str, str], notice: Callable[[str], None]) -> tuple[Path, str]:

@@ -154,8 +154,8 @@ def test_a_version_is_found_on_any_of_pips_indexes(tmp_path, monkeypatch):
 def test_pips_index_settings_are_passed_to_uv():
     listing = "global.index-url='https://a/simple'\nglobal.cert='/old'\ninstall.find-links='\\n/a\\n/b'\n"
     expected = {"UV_INDEX_URL": "https://a/simple", "UV_FIND_LINKS": "/a,/b", "SSL_CERT_FILE": "/new"}
-    settings = pip_config.effective(pip_config.parse_listing(listing), {"PIP_CERT": "/new"}, "install")
-    assert pip_config.uv_variables(settings) == expected
+    assert requirements.pip_settings(listing, {"PIP_CERT": "/new"}) == expected
+    assert requirements.pip_settings("", {"PIP_EXTRA_INDEX_URL": "https://b"})["UV_INDEX_STRATEGY"] == "unsafe-best-match"
     assert pip_config.uv_variables({"extra-index-url": "https://b"}) == {"UV_EXTRA_INDEX_URL": "https://b"}
 
 
