@@ -11,6 +11,9 @@ plugin_routing:
     etc_hosts: {redirect: spark_ha.standalone.topology.etc_hosts}
     files_plan: {redirect: spark_ha.standalone.install.files_plan}
     installed_versions: {redirect: spark_ha.standalone.install.installed_versions}
+    latchkeeper.fourletter: {redirect: spark_ha.standalone.probes.fourletter}
+    latchkeeper.pages: {redirect: spark_ha.standalone.probes.pages}
+    latchkeeper.proc: {redirect: spark_ha.standalone.probes.proc}
     marked_block: {redirect: spark_ha.standalone.topology.marked_block}
     migrate_rules: {redirect: spark_ha.standalone.services.migrate_rules}
     preflight_addresses: {redirect: spark_ha.standalone.preflight.addresses}
@@ -28,6 +31,8 @@ plugin_routing:
     property_text: {redirect: spark_ha.standalone.install.property_text}
     service_rules: {redirect: spark_ha.standalone.services.unit_rules}
     spark_layout: {redirect: spark_ha.standalone.install.spark_layout}
+    sparkd.class_archive: {redirect: spark_ha.standalone.sparkd.shared.class_archive}
+    sparkd.secret_keys: {redirect: spark_ha.standalone.sparkd.shared.secret_keys}
     sparkd_tree: {redirect: spark_ha.standalone.install.sparkd_tree}
     ssh_files: {redirect: spark_ha.standalone.topology.ssh_files}
     status_rules: {redirect: spark_ha.standalone.status.rules}

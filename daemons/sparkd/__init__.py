@@ -1,7 +1,6 @@
 """Highly available master and worker daemons for Spark's standalone mode.
 
 audit         the audit log
-class_archive selects the class data archive with which a JVM starts faster; the roles also use it
 client        client of the masters' REST port, and `sparkd proxy`
 commands      the subcommands of `sparkd`
 config        reads and validates the configuration, which becomes the typed values in `settings`
@@ -10,10 +9,9 @@ core          cluster state, transitions, scheduling and recovery, without I/O
 http          web UI, JSON endpoints, REST submissions, health checks and metrics
 localcluster  building blocks of `up`, the cluster on loopback
 master        the master daemon
-pip_config    reads pip's settings and translates them for uv; the roles also use it
 processes     drivers and executors as processes that outlive their worker
 rpc           wire formats on port 7077: sparkd's control protocol, Spark's RPC and Java serialization
-secret_keys   the definition of a secret, which the roles also use, and redaction
+shared        rules that the Ansible plugins also apply: secrets, connectors, pip's settings and the class data archive
 spark_peers   handlers for Spark's own processes: applications, spark-submit, and Apache's Masters and Workers
 util          helpers for clocks, background tasks and systemd
 worker        the worker daemon

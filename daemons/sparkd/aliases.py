@@ -15,6 +15,7 @@ from typing import Any
 
 #: Former module path -> current module path.
 MODULES = {
+    "class_archive": "shared.class_archive",
     "client.packing": "client.projects.packing",
     "client_access": "client.access",
     "clock": "util.clock",
@@ -78,6 +79,7 @@ MODULES = {
     "quoted_words": "config.quoting",
     "refusals": "errors",
     "run_master": "master.run",
+    "secret_keys": "shared.secret_keys",
     "spark": "spark_peers",
     "spark.apache_masters": "spark_peers.apache_masters",
     "spark.applications": "spark_peers.applications",

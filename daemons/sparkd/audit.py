@@ -16,7 +16,7 @@ from functools import partial
 from typing import Literal
 
 from .core.submitter import submitter
-from .secret_keys import redact_urls
+from .shared.secret_keys import redact_urls
 from .util.log_limit import LogLimit
 
 log = logging.getLogger(__name__)

@@ -95,7 +95,7 @@ spark:
     from: [templates/sbin/spark-service.sh.j2, templates/sbin/spark-command.sh.j2]
   - paths: [/opt/spark-ha/class_archive.sh, /opt/spark-ha/class_archive.py]
     task: configure.yml
-    from: [templates/class_archive.sh, daemons/sparkd/class_archive.py]
+    from: [templates/class_archive.sh, daemons/sparkd/shared/class_archive.py]
   - paths: [/opt/spark/current/class-archive/]
     task: main.yml
     from: [plugins/modules/class_archives.py]

@@ -10,7 +10,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import spark_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_secrets import with_redaction
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.secret_keys import REDACTION_KEY
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from typing import Any, ClassVar
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper.pages import join_endpoint, split_endpoint
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.pages import join_endpoint, split_endpoint
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services import plan
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.probes import member
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction

@@ -125,13 +125,13 @@ from typing import Any
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe as connect_probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import fourletter, pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import missing_disks
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import fourletter, pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services import standby
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import has_replaced_java, is_outdated
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import class_archive
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import class_archive
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import last_backup, network_probe, security_probe, suspensions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import text_or_empty
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.rules import RECORD

@@ -24,7 +24,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.lab_podman imp
     sources,
     ulimit_args,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.secret_keys import redact_urls
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import redact_urls
 
 DOCUMENTATION = r"""
 module: lab_host

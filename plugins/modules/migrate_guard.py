@@ -62,7 +62,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import pages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 
 ASK_TIMEOUT_S = 4.0
 

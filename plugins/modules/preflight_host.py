@@ -29,7 +29,6 @@ from ansible.module_utils.facts.system.ssh_pub_keys import SshPubKeyFactCollecto
 from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settings import JAR
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import users
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
     accounts_probe,
     foreign_probe,
@@ -39,6 +38,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
     paths_probe,
     security_probe,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind
 

@@ -15,7 +15,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_packages import LAUNCHER, LOCK, NAME, PREFIX
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unpack import MARKER
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import users
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import pages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 
 DOCUMENTATION = r"""
 module: python_environments

@@ -17,7 +17,8 @@ DOCUMENTATION = r"""
 module: tools_bundle
 short_description: Pack the project's own tools for the hosts into one archive
 description:
-  - Writes a tar to the cache that contains I(package), an entry point script, and the packages of one pure Python wheel.
+  - Writes a tar to the cache that contains I(package), the package C(probes) next to it, an entry point script, and the packages of one
+    pure Python wheel.
   - The archive is reproducible, and later runs reuse it.
   - If the wheel is not cached, pip downloads it and verifies the pinned digest.
   - Run it with C(delegate_to=localhost) and C(run_once=true).

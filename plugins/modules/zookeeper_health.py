@@ -9,7 +9,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import fourletter
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import fourletter
 
 DOCUMENTATION = r"""
 module: zookeeper_health

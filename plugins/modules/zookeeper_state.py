@@ -15,7 +15,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper.fourletter import tls_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.fourletter import tls_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import addresses_of, moved
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import is_outdated
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import MAX_ID, MIN_ID, parse_servers, stored_id

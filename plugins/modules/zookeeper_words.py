@@ -16,7 +16,7 @@ from functools import partial
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import fourletter, pages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import fourletter, pages
 
 DOCUMENTATION = r"""
 module: zookeeper_words

@@ -22,7 +22,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from types import TracebackType
 
-from latchkeeper import fourletter, proc
+from probes import fourletter, proc
 from sparkd.localcluster.spec import free_ports
 
 START_TIMEOUT_S = 300.0

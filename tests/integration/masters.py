@@ -19,7 +19,7 @@ from types import TracebackType
 
 from ensemble import LOG4J
 
-from latchkeeper import pages
+from probes import pages
 from sparkd.localcluster.spec import free_ports
 
 DAEMONS = Path(__file__).resolve().parent.parent.parent / "daemons"

@@ -12,7 +12,7 @@ from kazoo.client import KazooClient
 from polling import until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import plan
-from latchkeeper import fourletter
+from probes import fourletter
 
 pytestmark = pytest.mark.lease
 

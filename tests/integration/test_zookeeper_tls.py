@@ -20,7 +20,8 @@ from ensemble import Ensemble
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import authority, layout, names, plan
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import java_properties
-from latchkeeper import fourletter, zk
+from latchkeeper import zk
+from probes import fourletter
 
 ROOT = Path(__file__).resolve().parents[2]
 

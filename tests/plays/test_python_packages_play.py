@@ -22,7 +22,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.bundle_writer import BundleWriter
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import Target
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper.pages import SUMMARY_PATH
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.pages import SUMMARY_PATH
 
 TARGET = Target(f"{sys.version_info.major}.{sys.version_info.minor}", platform.machine())
 PLAY = """

@@ -21,9 +21,9 @@ from ansible.module_utils.testing import patch_module_args
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import archive_build
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, judge
 from ansible_collections.spark_ha.standalone.plugins.modules import class_archives
-from sparkd import class_archive
 from sparkd.processes.launching import java
 from sparkd.rpc.spark.messages import Command
+from sparkd.shared import class_archive
 
 HOOK = Path(__file__).resolve().parents[2] / "templates/class_archive.sh"
 SUBMIT = "org.apache.spark.deploy.SparkSubmit"

@@ -10,10 +10,10 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connectors as preflight
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
 from sparkd.config.portability import portable
-from sparkd.connectors import EXCLUDES, EXTENSIONS, INSTALLED, configured
 from sparkd.core.values import DriverDescription
 from sparkd.processes.launching import driver
 from sparkd.rpc.spark.messages import Command
+from sparkd.shared.connectors import EXCLUDES, EXTENSIONS, INSTALLED, configured
 
 S3 = {"spark_connectors": ["s3"], "spark_s3_access_key": "hidden-1", "spark_s3_secret_key": "hidden-2\n", "spark_s3_region": ""}
 S3 |= {"spark_s3_endpoint": "http://s3.test:9000/", "spark_s3_locations": ["lake", "s3://a.b/c"], "spark_warehouse_dir": "s3a://tables/w"}

@@ -37,6 +37,7 @@ def imports(package, prefix=""):
 
 def test_released_names_are_importable():
     collection = imports("plugins", f"{COLLECTION}.") + imports("sparkd.config", f"{COLLECTION}.plugins.module_utils.")
+    collection += imports("latchkeeper", f"{COLLECTION}.plugins.module_utils.")
     python(imports("sparkd") + imports("latchkeeper") + WITH_ANSIBLE + collection)
 
 

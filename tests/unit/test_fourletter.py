@@ -12,7 +12,7 @@ import waited
 from hypothesis import given
 from hypothesis import strategies as st
 
-from latchkeeper import fourletter
+from probes import fourletter
 from sparkd.localcluster.spec import free_ports
 
 FIXTURES = Path(__file__).parent / "fixtures" / "fourletter"

@@ -13,10 +13,11 @@ import missing_pidfd
 import pytest
 import waited
 
-from latchkeeper import proc, record, rules, stop, zk
+from latchkeeper import record, rules, stop, zk
 from latchkeeper.config import Config
 from latchkeeper.process import Process, statuses
 from latchkeeper.rules import Latch
+from probes import proc
 
 OWN = Latch("_c_1-latch-0000000003", owner=111, czxid=30, version=0)
 NEXT = Latch("_c_2-latch-0000000004", owner=222, czxid=31, version=0)

@@ -7,9 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from latchkeeper import config, keeper, pages, proc, record, zk
-from latchkeeper.fourletter import Connection, parse_cons
+from latchkeeper import config, keeper, record, zk
 from latchkeeper.rules import Latch
+from probes import pages, proc
+from probes.fourletter import Connection, parse_cons
 
 CONS = " /10.0.0.1:{port}[1](queued=0,recved=3,sent=3,sid=0x{sid:x},lop=PING,est=1,to=6000,lcxid=0x1,lzxid=0x2,lresp=1,llat=0)\n"
 OWN = Latch("_c_1-latch-0000000004", owner=0x111, czxid=7, version=0)

@@ -17,7 +17,8 @@ from typing import Any
 import pytest
 import waited
 
-from latchkeeper import proc, record
+from latchkeeper import record
+from probes import proc
 
 DAEMONS = Path(__file__).resolve().parent.parent.parent / "daemons"
 IGNORES = "import signal, time; signal.signal(signal.SIGTERM, signal.SIG_IGN); print(flush=True); time.sleep(60)"

@@ -13,7 +13,8 @@ from pathlib import Path
 import pytest
 from test_latch_rules import RECORD
 
-from latchkeeper import config, proc, record
+from latchkeeper import config, record
+from probes import proc
 
 STAT = "4242 (a (b) c) S 1 4242 4242 0 -1 4194560 1 0 0 0 5 3 0 0 20 0 51 0 987654 1 1"
 

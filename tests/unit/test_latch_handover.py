@@ -9,9 +9,10 @@ import pytest
 from polling import until
 from test_latch_commands import remember, start_of
 
-from latchkeeper import fence, proc, stop, zk
+from latchkeeper import fence, stop, zk
 from latchkeeper.config import Config
 from latchkeeper.rules import Latch
+from probes import proc
 
 OWN, OTHER = Latch("_c_1-latch-0000000004", 0x111, 7, 0), Latch("_c_2-latch-0000000005", 0x222, 8, 0)
 

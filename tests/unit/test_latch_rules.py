@@ -6,9 +6,9 @@ from dataclasses import dataclass, replace
 
 import pytest
 
-from latchkeeper.fourletter import parse_cons
 from latchkeeper.record import Record
 from latchkeeper.rules import LATE, Latch, driver_refusal, election_order, fence, handover, own_latch, sessions_of, verdict
+from probes.fourletter import parse_cons
 
 LEADER = Latch("_c_4f0e2a7d-latch-0000000003", owner=111, czxid=30, version=0)
 STANDBY = Latch("_c_99999999-latch-0000000004", owner=-222, czxid=31, version=0)

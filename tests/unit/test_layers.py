@@ -21,7 +21,7 @@ SPARKD = [
     "config coordination audit",
     "settings util",
     "core",
-    "secret_keys class_archive connectors pip_config __init__ __version__",
+    "shared __init__ __version__",
     "aliases",
 ]
 MODULE_UTILS = [
@@ -33,7 +33,7 @@ MODULE_UTILS = [
     "install",
     "ownership certificates lock topology lab_podman page_block quiet_module wordcount",
     "catalogue procfs",
-    "sparkd latchkeeper atomic_files formatting host_script mounts observations option_values system_directories "
+    "sparkd latchkeeper probes atomic_files formatting host_script mounts observations option_values system_directories "
     "untrusted_files variable_keys",
 ]
 

@@ -13,7 +13,7 @@ from project import ROOT
 from tls_servers import mutual_context, serve, write_access
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
-from latchkeeper import fourletter
+from probes import fourletter
 from sparkd.util.tls import client_context, server_context
 
 

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 import waited
 
-from latchkeeper import pages
+from probes import pages
 
 MASTER: dict[str, Any] = {
     "url": "spark://h1:7077",

@@ -9,7 +9,7 @@ import pytest
 from certificates import Authority
 from tls_servers import TOKEN, mutual_context, serve, write_access
 
-from latchkeeper import pages
+from probes import pages
 from sparkd.util.tls import server_context
 
 MASTER = b'{"url": "spark://h1:7077", "status": "ALIVE"}'

@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret, is_secret, secrets_in
-from sparkd import secret_keys
-from sparkd.secret_keys import REDACTION_KEY, redact, redaction_pattern
+from sparkd.shared import secret_keys
+from sparkd.shared.secret_keys import REDACTION_KEY, redact, redaction_pattern
 
 PATTERN = redaction_pattern({})
 AZURE = "spark.hadoop.fs.azure"

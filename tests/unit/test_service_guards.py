@@ -7,7 +7,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import fourletter, pages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import fourletter, pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import Service
 from ansible_collections.spark_ha.standalone.plugins.modules import service_turn
 

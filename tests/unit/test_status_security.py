@@ -15,7 +15,7 @@ from test_secure_cluster import HASH
 from tls_servers import mutual_context, serve, write_access
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_files, sparkd_secure_set
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import pages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, judge
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render

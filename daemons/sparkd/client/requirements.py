@@ -6,7 +6,7 @@ import contextlib
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
-from .. import pip_config
+from ..shared import pip_config
 from .projects import building, platforms
 from .projects.cache import open_cache
 from .projects.errors import BuildError

@@ -8,7 +8,7 @@ from pathlib import Path
 from ..client.submit_defaults import ClusterDefaults
 from ..client.uploads import Uploads
 from ..config.precedence import SUBMISSION_SOURCE, inherit
-from ..secret_keys import REDACTED, REDACTION_KEY, is_redacted, is_secret, matches_redaction, redact
+from ..shared.secret_keys import REDACTED, REDACTION_KEY, is_redacted, is_secret, matches_redaction, redact
 from .common import plain, print_json, report
 
 

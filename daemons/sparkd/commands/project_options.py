@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from ..client.submit_defaults import Properties
-from ..secret_keys import REDACTION_KEY
+from ..shared.secret_keys import REDACTION_KEY
 from .common import UsageError, report
 
 #: These variables describe the machine on which an environment file was written, and would break a job on a worker.

@@ -17,7 +17,7 @@ from ..client.submit_defaults import ClusterDefaults
 from ..client.uploads import Uploads
 from ..config.values import memory_mb
 from ..core.scheduling.queues import QUEUE_PROPERTY
-from ..secret_keys import public_url
+from ..shared.secret_keys import public_url
 from . import dry_run, job_options, project_options
 from .common import FAILED, UsageError, add_client, count, create_client, ignoring_closed_pipe, local_time, parser, print_json, report
 from .results import Results, add_options

@@ -11,7 +11,7 @@ import subprocess
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
-from ..secret_keys import Secret, is_commonplace, redact
+from ..shared.secret_keys import Secret, is_commonplace, redact
 from . import limits
 from .quoting import split
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from ..secret_keys import REDACTION_KEY, is_secret, matches_redaction, redact
+from ..shared.secret_keys import REDACTION_KEY, is_secret, matches_redaction, redact
 from .driver_properties import PATH_KEYS
 
 #: These properties describe one submission, or the worker decides them.

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from ..secret_keys import Secret, is_redacted, is_secret, redact
+from ..shared.secret_keys import Secret, is_redacted, is_secret, redact
 from . import files
 from . import values as v
 from .key import Field

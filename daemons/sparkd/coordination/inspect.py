@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from ..core.values import Record
-from ..secret_keys import is_redacted, redact, redact_arguments
 from ..settings import RecoverySettings
+from ..shared.secret_keys import is_redacted, redact, redact_arguments
 from . import epoch, records
 from .api import CoordinationError, Misconfigured, StoreUnavailable
 from .counter import Counter

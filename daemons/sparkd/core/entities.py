@@ -9,7 +9,7 @@ import json
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from ..secret_keys import redact_urls
+from ..shared.secret_keys import redact_urls
 from . import resources as custom
 from .resources import Addresses, Amounts, Request, Shape
 from .states import ApplicationState, DriverState, ExecutorState, WorkerState

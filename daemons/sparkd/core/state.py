@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from itertools import islice
 from typing import TypeVar
 
-from ..secret_keys import redact_settings
+from ..shared.secret_keys import redact_settings
 from .bulk import BulkRequests
 from .codec import encode
 from .deadlines import Deadlines

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from ..secret_keys import public_name
+from ..shared.secret_keys import public_name
 
 Json = Any  #: str, int, float, bool, None, list and dict of those
 Record = dict[str, Json]

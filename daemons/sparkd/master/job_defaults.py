@@ -10,7 +10,7 @@ from ..config.sources import property_file
 from ..core.entities import DEFAULTS, Worker
 from ..core.values import DriverDescription
 from ..http.interfaces import JobDefaults
-from ..secret_keys import is_secret
+from ..shared.secret_keys import is_secret
 
 
 class DefaultsFile:

@@ -31,7 +31,7 @@ from ..rpc.spark import frames
 from ..rpc.spark import messages as sm
 from ..rpc.spark.env import Peer
 from ..rpc.suid.lines import SparkVersion
-from ..secret_keys import public_name
+from ..shared.secret_keys import public_name
 from .descriptions import default_profile, exit_status, profile
 from .detect_version import SparkVersionUnknown, candidate_versions, worker_spark_versions
 from .driver_link import ENDPOINT, RETRY_MAX_S, RETRY_S, DriverLink, parse_address

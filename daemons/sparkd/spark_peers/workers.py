@@ -38,7 +38,7 @@ from ..rpc.spark import messages as sm
 from ..rpc.spark.env import AskFailed, Peer
 from ..rpc.suid.homes import releases
 from ..rpc.suid.lines import SparkVersion
-from ..secret_keys import redact_urls
+from ..shared.secret_keys import redact_urls
 from .detect_version import SparkVersionUnknown
 from .interface import FromWorker, GatewayEnv, GatewayMaster
 from .pending import LEASE_S

@@ -10,9 +10,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.proper
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_secrets import with_redaction
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.portability import DAEMON_PREFIXES, is_inheritable
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connectors import MARKER, configured
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.sizes import cores_for_tasks
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.secret_keys import REDACTION_KEY
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import MARKER, configured
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY
 
 #: Spark expands this reference in its TLS settings, so the bundle works in any directory. env.sh sets the variable.
 BUNDLE = "${env:SPARK_CONF_DIR}"

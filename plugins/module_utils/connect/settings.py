@@ -8,8 +8,8 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connectors import EXTENSIONS, configured
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import sizes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import EXTENSIONS, configured
 
 Variables = Mapping[str, Any]
 

@@ -1,4 +1,4 @@
-"""Build the class data archive of a Spark installation. daemons/sparkd/class_archive.py decides which JVMs use it.
+"""Build the class data archive of a Spark installation. daemons/sparkd/shared/class_archive.py decides which JVMs use it.
 
 Every user's JVMs run the code in the archive, so no other account may be able to change it, even during the build. The unprivileged
 training job therefore produces only a list of class names. Root then dumps these classes from Spark's jars, which runs none of their code.
@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files, untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import class_archive
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import class_archive
 
 TIMEOUT_S = 900
 _LIST_LIMIT = 32 * 1024 * 1024

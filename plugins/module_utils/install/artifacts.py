@@ -28,8 +28,8 @@ from typing import IO, Any
 
 from ansible.module_utils.common.warnings import warn
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.secret_keys import public_url as public_url
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.secret_keys import redact_urls, url_parts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import public_url as public_url
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import redact_urls, url_parts
 
 CHUNK = 1 << 20
 #: The seconds to wait before each retry of a request that a busy server has rejected. Maven Central limits the rate of requests.

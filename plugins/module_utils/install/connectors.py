@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connectors import CONNECTORS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import CONNECTORS
 
 Variables = Mapping[str, Any]
 

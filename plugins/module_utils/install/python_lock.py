@@ -23,7 +23,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_packages import LOCK, lock_head, name_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import PYTHONS, Target, parse_lock
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import pip_config
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import pip_config
 
 #: The path of the lock file in an offline bundle.
 BUNDLED = f"wheels/{LOCK}"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.secret_keys import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import (
     SECRET_KEY,
     Secret,
     is_commonplace,

@@ -23,7 +23,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.queues
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import SECRET_KEY as SECRET_KEY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret, is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_security import is_secure
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connectors import configured
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import configured
 
 Variables = Mapping[str, Any]
 

@@ -12,7 +12,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.class_archive import FIRST_JAR
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.class_archive import FIRST_JAR
 
 #: The file in spark_conf_dir that lists the files of spark_conf_files, so that a later run can remove them.
 MANIFEST = ".extra-files"

@@ -28,11 +28,11 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_security import has_separate_users, is_secure
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.web_logins import created_account
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.claims import SPARK_UNITS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import class_archive
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.portability import portable
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.precedence import PORTABLE_FILE
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connectors import INSTALLED, configured
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import PLAYBOOK_USER, SHARED_USER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import class_archive
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import INSTALLED, configured
 from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import DISKS, SHARED
 
 Entry = dict[str, Any]

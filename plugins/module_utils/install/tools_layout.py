@@ -2,6 +2,7 @@
 
 bin/latchkeeper      the command, which finds the packages relative to its own path and ignores the environment (python3 -I)
 latchkeeper/         the package
+probes/              the package next to it, which the Ansible modules also use
 kazoo/               its dependency, from a pure Python wheel
 """
 
@@ -71,8 +72,9 @@ class Bundle:
 def members(package: Path, wheel: Path) -> dict[str, bytes]:
     """Return the archive's files by name, without tests and metadata. Raises BundleError."""
     result = {f"bin/{package.name}": ENTRY.format(package=package.name).encode()}
-    for source in sorted(package.rglob("*.py")):
-        result[f"{package.name}/{source.relative_to(package).as_posix()}"] = source.read_bytes()
+    for directory in (package, package.parent / "probes"):
+        for source in sorted(directory.rglob("*.py")):
+            result[source.relative_to(package.parent).as_posix()] = source.read_bytes()
     if f"{package.name}/__main__.py" not in result:
         raise BundleError(f"{package} is not a package with a __main__.py")
     try:

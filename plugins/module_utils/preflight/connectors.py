@@ -9,7 +9,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors, spark_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list, show
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connectors import CONNECTORS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import CONNECTORS
 
 VARIABLE = "spark_connectors"
 S3_VARIABLES = tuple(f"spark_s3_{name}" for name in ("endpoint", "region", "access_key", "secret_key", "locations"))

@@ -10,8 +10,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.portability import is_inheritable, portable
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.connectors import configured
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.secret_keys import REDACTION_KEY
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import configured
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY
 
 VARIABLE = "spark_inherit_defaults"
 

@@ -8,7 +8,7 @@ from collections.abc import Collection
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs, untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper.proc import listens_on
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes.proc import listens_on
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind, loopback_reason, moved_reason
 
 

@@ -7,7 +7,7 @@ import subprocess
 from collections.abc import Sequence
 from http import HTTPStatus
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import pages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.safety import latch_problem
 
 #: The latchkeeper's own ZooKeeper timeouts are much shorter than this limit.

@@ -17,9 +17,9 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe as connect_probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import fourletter, pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import record as ownership
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.claims import UNIT_DIRECTORY
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import fourletter, pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services import journal, safety, standby
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line, moved, recovery_mode
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import Start

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper import pages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 
 #: The role `certificates` writes this file on each host of a secure cluster. All users can read it.
 EXPIRY_FILE = Path("/etc/spark-ha/tls/expiry.json")

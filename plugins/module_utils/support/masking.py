@@ -10,7 +10,7 @@ from urllib.parse import quote
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import printable
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_secrets import secret_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import MASK, SHORT_SECRET, configured_secrets, mask
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import secret_keys
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import secret_keys
 
 #: Longer lines are truncated, which limits the time that the patterns need.
 MAX_LINE_LENGTH = 2000

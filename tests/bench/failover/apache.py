@@ -17,7 +17,8 @@ from types import TracebackType
 
 from ensemble import LOG4J
 
-from latchkeeper import pages, zk
+from latchkeeper import zk
+from probes import pages
 from sparkd.localcluster.spec import free_ports
 
 JVM = ("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")

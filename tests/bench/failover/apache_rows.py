@@ -77,7 +77,7 @@ def leader_and_worker(apache: Apache) -> float:
 
 def servers_of(apache: Apache, ensemble: Ensemble) -> Server:
     """Return the ZooKeeper server that holds the leader's latch session."""
-    from latchkeeper import fourletter
+    from probes import fourletter
 
     session = apache.latches()[0][0]
     for server in ensemble.servers:

@@ -103,7 +103,7 @@ def leader_pid(cluster: LocalCluster, leader: str) -> int:
 
 def server_of(cluster: LocalCluster, leader: str) -> str:
     """Return the ZooKeeper server that holds the leader's session, using the `cons` command."""
-    from latchkeeper import fourletter
+    from probes import fourletter
 
     record = json.loads(cluster.latch_record(leader).read_text())
     session = int(str(record.get("session")), 16)

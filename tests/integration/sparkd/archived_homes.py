@@ -11,7 +11,7 @@ from pathlib import Path
 from pyspark_apps import LOG4J
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import archive_build
-from sparkd import class_archive
+from sparkd.shared import class_archive
 from sparkd.up import LocalCluster
 
 ROOT = Path(__file__).resolve().parents[3]

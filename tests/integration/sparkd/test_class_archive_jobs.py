@@ -14,8 +14,8 @@ from archived_homes import add_archive, cluster_of, linked_home
 from spark_programs import MARGIN_S, home_of
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import archive_build
-from sparkd import class_archive
 from sparkd.client import new_request_id
+from sparkd.shared import class_archive
 
 PROGRAM = """\
 from pyspark import SparkContext

@@ -15,7 +15,7 @@ from pyspark_apps import JAVA, environment, spark_home
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import pem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe
-from latchkeeper import pages
+from probes import pages
 from sparkd.up import free_ports
 from sparkd.util.tls import client_context
 

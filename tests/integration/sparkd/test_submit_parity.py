@@ -22,7 +22,7 @@ import pytest
 from sparkd import up
 from sparkd.client.proxy import Proxy, serve
 from sparkd.client.rest import Token
-from sparkd.secret_keys import REDACTION_KEY, redaction_pattern
+from sparkd.shared.secret_keys import REDACTION_KEY, redaction_pattern
 from sparkd.up import LocalCluster
 
 #: The masters must not share the proxy's address, or a driver that gets the proxy's address would still reach a master.

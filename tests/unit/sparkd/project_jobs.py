@@ -15,10 +15,10 @@ from pathlib import Path
 import pytest
 from wheels import wheel
 
-from sparkd import pip_config
 from sparkd.commands import submit
 from sparkd.core.values import DriverDescription, Upload
 from sparkd.processes.launching import staging
+from sparkd.shared import pip_config
 
 MINOR = "{}.{}".format(*sys.version_info)
 UV = str(Path(sys.executable).with_name("uv"))

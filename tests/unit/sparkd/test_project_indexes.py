@@ -14,10 +14,10 @@ from project_jobs import online as online
 from secure_web import SecureWeb
 from wheels import wheel
 
-from sparkd import pip_config
 from sparkd.client import ClientError
 from sparkd.client.projects import requirements_file
-from sparkd.secret_keys import redact_urls
+from sparkd.shared import pip_config
+from sparkd.shared.secret_keys import redact_urls
 
 VERSIONS = ("1.0", "2.0", "3.0", "4.0", "5.0rc1")
 

@@ -19,7 +19,7 @@ from sparkd import cli
 from sparkd.client import ClientError
 from sparkd.client.projects.files import project_files
 from sparkd.commands.common import UsageError
-from sparkd.secret_keys import redact_settings, redaction_pattern
+from sparkd.shared.secret_keys import redact_settings, redaction_pattern
 
 both_options = pytest.mark.parametrize("options", [(), (*REQUIREMENTS, "requirements.txt")], ids=["project", "requirements"])
 

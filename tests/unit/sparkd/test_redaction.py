@@ -16,7 +16,7 @@ from certificates import Authority
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services import excerpt
-from sparkd import cli, secret_keys
+from sparkd import cli
 from sparkd.client import submit_defaults
 from sparkd.commands import submit
 from sparkd.config import files
@@ -28,6 +28,7 @@ from sparkd.core.values import ApplicationDescription, DriverDescription
 from sparkd.http.ui.formatting import command_line
 from sparkd.processes.launching import launch
 from sparkd.processes.launching.fetch import FetchError, fetch
+from sparkd.shared import secret_keys
 
 URLS = [
     "https://h/job.py?sv=2024&sig=hidden/hidden",

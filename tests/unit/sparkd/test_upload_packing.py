@@ -9,10 +9,10 @@ import pytest
 from project_jobs import tree
 from wheels import wheel
 
-from sparkd import pip_config
 from sparkd.client import ClientError, requirements
 from sparkd.client.projects import packing
 from sparkd.client.projects.files import project_files
+from sparkd.shared import pip_config
 from sparkd.uploads.archives import BadArchive, unpack
 
 

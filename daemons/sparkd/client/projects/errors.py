@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from ...secret_keys import redact_urls
+from ...shared.secret_keys import redact_urls
 
 #: uv 0.11 omits hashes from a pylock.toml, and writes its paths relative to another directory.
 OLDEST_UV = "0.13"

@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from types import MappingProxyType
 
-from ... import pip_config
-from ...secret_keys import public_url, redact_urls
+from ...shared import pip_config
+from ...shared.secret_keys import public_url, redact_urls
 from . import manifests, requirements_file, urls
 from .documents import Table, read_toml
 from .errors import BuildError

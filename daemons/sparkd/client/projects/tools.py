@@ -14,7 +14,7 @@ from pathlib import Path
 
 from packaging.version import Version
 
-from ... import pip_config
+from ...shared import pip_config
 from .cache import Cache, sha256
 from .errors import NO_COMPILER, OLDEST_UV, BuildError, ToolError
 from .indexes import Indexes

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from ...secret_keys import public_url
+from ...shared.secret_keys import public_url
 from . import pylock
 from .errors import UNREACHABLE, ToolError
 from .platforms import PROVIDED

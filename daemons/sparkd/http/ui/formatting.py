@@ -9,9 +9,9 @@ from datetime import UTC, datetime
 from typing import Final
 from urllib.parse import urlsplit
 
-from ...secret_keys import REDACTED as REDACTED
-from ...secret_keys import leading_arguments
-from ...secret_keys import redact_arguments as redact_arguments
+from ...shared.secret_keys import REDACTED as REDACTED
+from ...shared.secret_keys import leading_arguments
+from ...shared.secret_keys import redact_arguments as redact_arguments
 
 #: CSS class for each state: good, calm (completed or standby), wait, bad or off. The state name is always shown with the colour.
 _TONES: Final = {

@@ -25,7 +25,7 @@ from ...core.effects import Answer
 from ...core.ownership import may_change, may_read_history
 from ...core.states import MasterStatus
 from ...errors import NotAlive, NotDurable, repeat_advice
-from ...secret_keys import redact_settings
+from ...shared.secret_keys import redact_settings
 from .. import scope, views
 from ..interfaces import MasterInterface
 from ..live import add_leader, add_live, master_event, masters_mark

@@ -18,12 +18,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from ... import connectors
 from ...core import codec
 from ...core.values import DriverDescription, ProcessRef, Upload
 from ...rpc.spark.messages import Command
-from ...secret_keys import REDACTION_KEY, redaction_pattern
 from ...settings import SparkAuth
+from ...shared import connectors
+from ...shared.secret_keys import REDACTION_KEY, redaction_pattern
 from .. import job_dirs, job_files, launcher_client
 from ..files import cannot_write
 from ..runs import PRIVATE_DIRECTORY, Unit

@@ -19,7 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import IO, Any, TypeVar
 
-from ...secret_keys import public_url, redact_urls
+from ...shared.secret_keys import public_url, redact_urls
 from ...util.tls import client_context
 from .fetch_limits import FetchError, FetchLimits, TransientFetchError
 from .hadoop import HadoopClient

@@ -16,10 +16,10 @@ import shutil
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from ... import class_archive
 from ...config.quoting import split
 from ...rpc.spark.messages import Command
-from ...secret_keys import is_redacted, is_secret, redact
+from ...shared import class_archive
+from ...shared.secret_keys import is_redacted, is_secret, redact
 
 OPTIONS_FILE = "java.options"
 LIBRARY_PATH = "LD_LIBRARY_PATH"

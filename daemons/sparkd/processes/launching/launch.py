@@ -27,7 +27,7 @@ from ...config.files import options as launcher_options
 from ...core.scheduling.queues import application_properties
 from ...core.values import DriverDescription, ProcessRef
 from ...rpc.spark.messages import Command
-from ...secret_keys import leading_arguments, redact_arguments
+from ...shared.secret_keys import leading_arguments, redact_arguments
 from ..discovery import RESOURCES_FILE, allocation
 from . import fetch, java, submit_args
 from .event_log import local_directory

@@ -10,7 +10,7 @@ from sparkd.core.values import DriverDescription
 from sparkd.http.api import parse_description
 from sparkd.processes.launching import host_defaults
 from sparkd.processes.launching.launch import LaunchContext
-from sparkd.secret_keys import Secret
+from sparkd.shared.secret_keys import Secret
 
 ZONE = "spark.sql.session.timeZone"
 FROM_COMMAND = {"spark.submit.deployMode": "cluster", "spark.driver.supervise": "false"}

@@ -6,7 +6,7 @@ import json
 
 from core_harness import CoreHarness, a_driver, an_app
 
-from latchkeeper import pages
+from probes import pages
 from sparkd.core import events
 from sparkd.core.values import Policy, ProcessReport
 

@@ -17,7 +17,7 @@ from sparkd.core import codec, events
 from sparkd.core.effects import Outcome
 from sparkd.core.entities import ENDED_EXECUTORS, Application
 from sparkd.core.values import DriverDescription, Policy, ProcessRef, ProcessReport, Queue, Usage
-from sparkd.secret_keys import REDACTION_KEY, redact_settings, redaction_pattern
+from sparkd.shared.secret_keys import REDACTION_KEY, redact_settings, redaction_pattern
 
 SAMPLE = Usage(memory_mb=700, peak_memory_mb=3072, cores=0.5, peak_cores=1.5, cpu_s=65.0)
 

@@ -22,7 +22,7 @@ from sparkd.processes.launching.launch import LaunchContext, LaunchError
 from sparkd.rpc.spark import codec
 from sparkd.rpc.spark.messages import Command
 from sparkd.rpc.suid.lines import SparkVersions
-from sparkd.secret_keys import REDACTION_KEY, redaction_pattern
+from sparkd.shared.secret_keys import REDACTION_KEY, redaction_pattern
 
 REF = ProcessRef("executor", "app-1", 3)
 COMMAND = Command(

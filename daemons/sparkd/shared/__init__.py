@@ -1,0 +1,7 @@
+"""Rules that sparkd and the Ansible plugins both apply. These modules import no other part of sparkd.
+
+class_archive  selects the class data archive with which a JVM starts faster
+connectors     the jars and Spark properties of each connector
+pip_config     reads pip's settings and translates them for uv
+secret_keys    the definition of a secret, and redaction
+"""
