@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 from data_lab import HERE, QUICK
 from data_servers import NO_METADATA, S3, postgresql, recipes, seaweedfs
+from local_path_jobs import submit
 from pyarrow.dataset import dataset
-from test_local_paths import submit
-from test_s3 import APPENDED, append_twice, install
+from s3_jobs import APPENDED, append_twice, install
 from unshared_cluster import UnsharedCluster
 
 from sparkd.config import files

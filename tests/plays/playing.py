@@ -22,3 +22,7 @@ def run(inventory: Path, playbook: Path, *arguments: str) -> tuple[int, str]:
         env={**os.environ, "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"), "ANSIBLE_NOCOLOR": "1", "COLUMNS": "160"},
     )
     return done.returncode, done.stdout + done.stderr
+
+
+#: This stub lets the test run without root.
+RUNUSER = '#!/bin/sh\nwhile [ "$1" != -- ]; do shift; done\nshift\nexec "$@"\n'

@@ -8,8 +8,8 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from client_bundles import SPARK_SECRET, deploy, play
 from playing import ROOT, run
-from test_client_play import SPARK_SECRET, deploy, play
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings
 

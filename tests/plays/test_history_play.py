@@ -10,10 +10,7 @@ import re
 import sys
 from pathlib import Path
 
-from playing import ROOT, run
-
-#: This stub lets the test run without root.
-RUNUSER = '#!/bin/sh\nwhile [ "$1" != -- ]; do shift; done\nshift\nexec "$@"\n'
+from playing import ROOT, RUNUSER, run
 
 
 def test_event_logs_are_disabled_on_a_host_without_the_shared_directory(tmp_path: Path) -> None:

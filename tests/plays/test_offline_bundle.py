@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import base64
 import hashlib
-import http.server
 import io
 import json
 import os
@@ -13,13 +11,13 @@ import shutil
 import subprocess
 import sys
 import tarfile
-import threading
 import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
+from login_server import HEADER, SECRET, Server, files_with_the_password
 from project import ROOT, as_ansible
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts, bundle_writer, spark_extras, wheels
@@ -27,48 +25,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifa
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.bundle_writer import BundleWriter
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import Target
 
-SECRET = "hunter2"
-LOGIN = f"deploy:{SECRET}%2F%40"
-HEADER = "Basic " + base64.b64encode(f"deploy:{SECRET}/@".encode()).decode()
 PLATFORM = f"{sys.version_info.major}.{sys.version_info.minor}-{platform.machine()}"
 ZOOKEEPER = "/zookeeper/zookeeper-3.9.5/apache-zookeeper-3.9.5-bin.tar.gz"
 SPARK_FILES = {"jars/scala-library-2.13.18.jar": b"s", "jars/zookeeper-3.9.5.jar": b"z", "python/lib/py4j-0.10.9.9-src.zip": b"p"}
-
-
-class Server(http.server.ThreadingHTTPServer):
-    """Serves bytes as a file and text as a redirect, and records each request's path and login."""
-
-    def __init__(self, private: bool) -> None:
-        super().__init__(("127.0.0.1", 0), Handler)
-        self.private = private
-        self.files: dict[str, bytes | str] = {}
-        self.requests: list[tuple[str, str | None]] = []
-        self.url = f"http://{LOGIN + '@' if private else ''}127.0.0.1:{self.server_address[1]}"
-        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
-
-    def __exit__(self, *_: object) -> None:
-        self.shutdown()
-        self.server_close()
-
-
-class Handler(http.server.BaseHTTPRequestHandler):
-    server: Server
-
-    def do_GET(self) -> None:
-        self.server.requests.append((self.path, self.headers["Authorization"]))
-        content = self.server.files.get(self.path)
-        if self.server.private and self.headers["Authorization"] != HEADER:
-            self.send_error(401)
-        elif content is None:
-            self.send_error(404)
-        else:
-            self.send_response(302 if isinstance(content, str) else 200)
-            self.send_header(*(("Location", content) if isinstance(content, str) else ("Content-Type", "text/html")))
-            self.end_headers()
-            self.wfile.write(b"" if isinstance(content, str) else content)
-
-    def log_message(self, *words: object) -> None:
-        pass
 
 
 @pytest.fixture
@@ -95,10 +54,6 @@ def tarball(top: str, files: dict[str, bytes]) -> bytes:
             info.size = len(data)
             archive.addfile(info, io.BytesIO(data))
     return sink.getvalue()
-
-
-def files_with_the_password(directory: Path) -> list[Path]:
-    return [path for path in directory.rglob("*") if path.is_file() and path.suffix != ".whl" and SECRET.encode() in path.read_bytes()]
 
 
 def module(name: str, arguments: dict[str, Any], **environment: str) -> dict[str, Any]:

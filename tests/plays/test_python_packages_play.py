@@ -15,8 +15,8 @@ from io import BytesIO
 from pathlib import Path
 
 import pytest
+from login_server import SECRET, Server, files_with_the_password
 from playing import run
-from test_offline_bundle import SECRET, Server, files_with_the_password
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_lock
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError

@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from fake_services import Cluster
 from project import as_ansible
-from test_rolling_play import Cluster
 
 MODULE = as_ansible("service_turn")
 SYSTEMCTL = """#!/bin/sh

@@ -7,8 +7,7 @@ import os
 import sys
 from pathlib import Path
 
-from playing import run
-from test_history_play import RUNUSER
+from playing import RUNUSER, run
 
 #: Replaces the module, which needs a Spark installation, and records its arguments.
 HOST_VERIFY = """

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 from memory_zookeeper import MemoryZooKeeper
-from test_data_loss import DRIVERS, Scenario
+from sim_data_loss import DRIVERS, Scenario
 
 PROBE = "sparkd.coordination.zookeeper.engine._listens"
 

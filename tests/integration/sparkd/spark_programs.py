@@ -9,6 +9,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import urllib.request
 import uuid
 import zipfile
 from collections.abc import Callable, Collection, Iterator, Sequence
@@ -264,3 +265,9 @@ def shuffle_service(home: Path, directory: Path, port: int, roots: str) -> Itera
         except subprocess.TimeoutExpired:
             os.killpg(process.pid, signal.SIGKILL)
             process.wait(10)
+
+
+def page(cluster: LocalCluster, path: str) -> str:
+    url = f"http://127.0.0.1:{cluster.ports.workers[0].web}/{path}"
+    with urllib.request.urlopen(url, timeout=10) as answer:
+        return str(answer.read().decode())

@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 from certificates import Authority
 from cluster_helpers import leading, standing_by
+from fenced_cluster import FencedCluster, fence_processes
 from polling import until
-from test_fence_process import FencedCluster, fence_processes
 
 from sparkd import fence
 from sparkd.config.loader import load_recovery

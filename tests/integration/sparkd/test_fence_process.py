@@ -5,11 +5,12 @@ from __future__ import annotations
 import os
 import signal
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from cluster_helpers import leading
+from fenced_cluster import FencedCluster, fence_processes
 from polling import until
 
 from sparkd.coordination.zookeeper import latch_record as latchrecord
@@ -21,13 +22,6 @@ pytestmark = pytest.mark.lease
 SESSION_S = 20.0
 
 
-class FencedCluster(LocalCluster):
-    """A local cluster whose masters are fenced only by their own fence processes."""
-
-    def _add(self, name: str, command: Sequence[str], directory: Path, environ: Mapping[str, str], fenced: bool = False) -> None:
-        super()._add(name, [*command, "--fence"] if fenced else command, directory, environ)
-
-
 @pytest.fixture(scope="module")
 def cluster(zookeeper_jars: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
     """Two masters and a worker."""
@@ -35,11 +29,6 @@ def cluster(zookeeper_jars: Path, tmp_path_factory: pytest.TempPathFactory) -> I
     properties = {"spark.sparkd.zookeeper.sessionTimeout": f"{SESSION_S:g}s"}
     with FencedCluster(tmp_path_factory.mktemp("fencer"), masters=2, workers=1, environ=environ, properties=properties) as made:
         yield made
-
-
-def fence_processes(master: int) -> list[int]:
-    """Return the ids of a master's child processes."""
-    return [int(pid) for pid in Path(f"/proc/{master}/task/{master}/children").read_text().split()]
 
 
 @pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGTERM])

@@ -9,33 +9,18 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from local_path_jobs import submit
 from polling import until
-from pyspark_apps import JAVA
 from spark_programs import MARGIN_S, home_of
 from unshared_cluster import UnsharedCluster
 
 HERE = Path(__file__).parent
 WRITES = ("parquet", "append", "leftover", "partitioned", "dynamic", "algorithm 2", "rdd", "stream")
-PROPERTIES = {"spark.executor.memory": "512m", "spark.driver.memory": "512m", "spark.task.maxFailures": 1, "spark.ui.enabled": "false"}
-PROPERTIES |= {"spark.driver.extraJavaOptions": JAVA, "spark.executor.extraJavaOptions": JAVA, "spark.pyspark.python": sys.executable}
-OPTIONS = [word for key, value in PROPERTIES.items() for word in ("--conf", f"{key}={value}")]
 
 
 def cluster_of(directory, line, **options):
     environ = {**os.environ, "SPARK_HOME": str(home_of(line))}
     return UnsharedCluster(directory, masters=1, cores=1, recovery="none", environ=environ, **options)
-
-
-def submit(cluster, files, *arguments):
-    """Run a project. Its driver takes the only core of a worker, so its executors are on other workers."""
-    for name, text in files.items():
-        (cluster.laptop / name).parent.mkdir(parents=True, exist_ok=True)
-        (cluster.laptop / name).write_text(text)
-    command = [sys.executable, "-m", "sparkd.cli", "submit", "--masters", "{}:{}".format(*cluster.rest[0]), "--follow", *OPTIONS]
-    command += ["--working-dir", ".", "--py", "main.py", *arguments]
-    done = subprocess.run(command, cwd=cluster.laptop, capture_output=True, text=True, timeout=2 * MARGIN_S)
-    assert done.returncode == 0, done.stderr[-6000:]
-    return done
 
 
 @pytest.mark.parametrize("line", ["4.3", "3.5"])

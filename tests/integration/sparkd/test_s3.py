@@ -5,70 +5,17 @@ import json
 import os
 import subprocess
 import sys
-import tempfile
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from data_servers import NO_METADATA, ROOT, block, recipes, seaweedfs, spark_home, with_upload_dates
-from test_local_paths import OPTIONS
+from data_servers import NO_METADATA, block, recipes, seaweedfs
+from local_path_jobs import OPTIONS
+from s3_jobs import APPENDED, append_twice, install
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.probe import Request, Verification
 from sparkd.config import files
 from sparkd.up import LocalCluster
-
-PLAY = """
-- hosts: all
-  gather_facts: false
-  tasks:
-    - import_role: {name: spark, tasks_from: connectors, rolespec_validate: false}
-    - dump_spark_files: {dest: "{{ spark_install_root }}/files.json"}
-"""
-#: The ids that appends_job.py writes.
-APPENDED = list(range(401_000))
-
-
-def install(root, variables):
-    """Install the connectors beside links to a Spark's files, write the configuration, and return the new Spark home."""
-    home = root / f"spark-{variables['spark_version']}"
-    subprocess.run(["cp", "-rs", spark_home(variables["spark_version"]), home], check=True)
-    variables = variables | {"spark_install_root": str(root), "spark_conf_dir": f"{root}/conf", "spark_daemons": "apache"}
-    variables |= {"ansible_connection": "local", "ansible_become": False, "ansible_python_interpreter": sys.executable}
-    groups = {name: {"hosts": {"localhost": variables}} for name in ("spark_masters", "spark_history", "zookeeper")}
-    (root / "hosts.json").write_text(json.dumps(groups))
-    (root / "play.yml").write_text(PLAY)
-    environ = {**os.environ, "ANSIBLE_ACTION_PLUGINS": f"{ROOT}/tests/plays/action_plugins:{ROOT}/plugins/action"}
-    command = [
-        "ansible-playbook",
-        "-i",
-        root / "hosts.json",
-        "-e",
-        f"cluster_templates={ROOT}/templates cluster_java_home=/unused",
-        root / "play.yml",
-    ]
-    subprocess.run(command, cwd=ROOT, env=environ, check=True)
-    entries = json.loads((root / "files.json").read_text())
-    (root / "conf").mkdir()
-    for path in (root / "conf/spark-defaults.conf", home / "extra-jars/connectors"):
-        path.write_text(entries[str(path)].get("content") or entries[str(path)]["secret_content"])
-    (root / "conf/spark-env.sh").write_text(f"AWS_EC2_METADATA_DISABLED=true JAVA_TOOL_OPTIONS='{os.environ['JAVA_TOOL_OPTIONS']}'\n")
-    return home
-
-
-def append_twice(home, s3, table, applications):
-    """Run the overlapping writes of appends_job.py in one application or in two, with a Spark from `install`. Both must succeed."""
-    environ = os.environ | NO_METADATA | {"SPARK_HOME": str(home), "SPARK_CONF_DIR": str(home.parent / "conf")}
-    with with_upload_dates(s3) as endpoint, tempfile.TemporaryDirectory() as signals, ThreadPoolExecutor() as threads:
-        master = "local[2]" if applications == 1 else "local[1]"  # Each write has one core.
-        command = [home / "bin/spark-submit", "--master", master, *OPTIONS, "--conf", "spark.eventLog.enabled=false"]
-        command += ["--conf", f"spark.hadoop.fs.s3a.endpoint={endpoint}", Path(__file__).with_name("appends_job.py"), table, signals]
-
-        def run(writes):
-            return subprocess.run([*command, *writes], cwd=signals, env=environ, capture_output=True, text=True, timeout=600)
-
-        for done in threads.map(run, [["long", "short"]] if applications == 1 else [["long"], ["short"]]):
-            assert done.returncode == 0, done.stdout[-3000:] + done.stderr[-3000:]
 
 
 @pytest.mark.parametrize("version", ["4.3.0", pytest.param("3.5.10", marks=pytest.mark.interop)])

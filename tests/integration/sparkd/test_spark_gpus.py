@@ -13,8 +13,7 @@ import pytest
 from interop_auth import LocalCluster
 from polling import until
 from pyspark_apps import Application
-from spark_programs import LINES, kill_leader, python_home
-from test_spark_worker import page
+from spark_programs import LINES, kill_leader, page, python_home
 
 from sparkd.up import Shape
 

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from java_programs import java
 from spark_programs import home_of
-from test_spark_reads_ours import java
 
 from sparkd.rpc.suid import classfile
 

@@ -7,12 +7,11 @@ from __future__ import annotations
 
 import dataclasses
 import re
-import shutil
-import subprocess
 from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
+from java_programs import HERE, java
 from spark_messages import ALL, APPLICATION, MASTER, NEW, RESOURCES
 from spark_programs import home_of
 
@@ -21,10 +20,8 @@ from sparkd.rpc.spark import codec, messages, scala
 from sparkd.rpc.spark.messages import LaunchDriver, LaunchExecutor, RegisterApplication, RequestSubmitDriver
 from sparkd.rpc.suid.lines import SparkVersion, SparkVersions
 
-HERE = Path(__file__).parent
 RECORDED = HERE.parents[1] / "unit" / "sparkd" / "fixtures" / "spark-rpc"
 LINES = SparkVersions()
-READ_TIMEOUT_S = 300  # a JVM that compiles one file and loads some hundred jars
 
 REF = "NettyRpcEndpointRef(spark://Master@127.0.0.1:7077)"
 GPU = "Map(gpu -> [name: gpu, addresses: 0,1], fpga -> [name: fpga, addresses: ])"
@@ -75,18 +72,6 @@ def line_of(jars: Path) -> SparkVersion:
     line = LINES.named(".".join(core.stem.rpartition("-")[2].split(".")[:2]))
     assert line, f"{core.name} is not a supported Spark version"
     return line
-
-
-def java(jars: Path, program: str, *arguments: str) -> list[str]:
-    """Run a Java program of one file with jars; return its lines."""
-    if not shutil.which("java"):
-        pytest.skip("no java: install a JDK")
-    command = ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{jars}/*", str(HERE / program), *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=READ_TIMEOUT_S, check=False)
-    if "module jdk.compiler" in done.stderr:
-        pytest.skip("java cannot compile: install a JDK, not only a JRE")
-    assert done.returncode == 0, done.stderr[-2000:]
-    return done.stdout.splitlines()
 
 
 def read_by_spark(jars: Path, directory: Path, streams: Mapping[str, bytes]) -> dict[str, tuple[str, str]]:

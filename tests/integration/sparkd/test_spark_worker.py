@@ -7,7 +7,6 @@ import json
 import os
 import signal
 import subprocess
-import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -16,7 +15,7 @@ import pytest
 from interop_auth import LocalCluster
 from polling import is_running, until
 from pyspark_apps import Application
-from spark_programs import LINES, python_home
+from spark_programs import LINES, page, python_home
 
 from sparkd.config.files import argument_file
 from sparkd.processes.control_dir import where
@@ -114,12 +113,6 @@ def started(cluster: LocalCluster, application: str, executor: int) -> dict[str,
     """Return the PIDs of an executor and its shim, or an empty dict if it has not started."""
     found = list((where(cluster.work_dir("worker-1")).runs / application / f"e{executor}").glob("*/started.json"))
     return json.loads(found[0].read_text()) if found else {}
-
-
-def page(cluster: LocalCluster, path: str) -> str:
-    url = f"http://127.0.0.1:{cluster.ports.workers[0].web}/{path}"
-    with urllib.request.urlopen(url, timeout=10) as answer:
-        return str(answer.read().decode())
 
 
 def test_executors_survive_their_worker_and_exit_with_their_shim(home: Path, cluster: LocalCluster, tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""Run the tutorial's sparkd commands on a local cluster. tests/unit/test_docs.py checks that its make targets and playbooks exist."""
+"""Run the tutorial's sparkd commands on a local cluster. test_docs.py checks that its make targets and playbooks exist."""
 
 import os
 import re

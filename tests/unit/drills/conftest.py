@@ -1,7 +1,6 @@
-"""Make the shared test helpers, and the test modules of the other packages, importable."""
+"""Make the helper modules in this directory importable from its subdirectories."""
 
 import sys
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path += [str(folder) for folder in sorted({HERE, *(test.parent for test in HERE.glob("*/test_*.py"))})]
+sys.path.append(str(Path(__file__).resolve().parent))

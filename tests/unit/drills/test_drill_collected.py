@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 from ansible.errors import AnsibleActionFail
-from test_drill_series import acted
+from drill_observations import acted
 
 from ansible_collections.spark_ha.standalone.plugins.action import drill_collect as action
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import controller

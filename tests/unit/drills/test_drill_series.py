@@ -4,11 +4,8 @@ import json
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
-from unittest.mock import MagicMock
 
-from ansible.parsing.dataloader import DataLoader
-from ansible.playbook.task import Task
-from ansible.template import Templar
+from drill_observations import acted
 from made_report import check, made
 
 from ansible_collections.spark_ha.standalone.plugins.action import drill_summary
@@ -28,17 +25,6 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports
 
 PASSED = {"drill": "leader_kill", "verdict": "passed", "why": "", "file": "r/report.json"}
 FAILED = {"drill": "leader_kill", "verdict": "failed", "why": "3 s", "file": "r2/report.json"}
-
-
-def acted(plugin: Any, arguments: Mapping[str, Any], variables: Mapping[str, Any] | None = None, check: bool = False) -> dict[str, Any]:
-    """Run an action plugin and return its result, discarding its display output."""
-    task = Task()
-    task.action, task.args, task.check_mode, task.async_val = plugin.__module__.rpartition(".")[2], dict(arguments), check, 0
-    known, loader = dict(variables or {}), DataLoader()
-    one = plugin(task, MagicMock(), MagicMock(), loader, Templar(loader, known), MagicMock())
-    one._display = MagicMock()
-    reported: dict[str, Any] = one.run(None, known)
-    return reported
 
 
 def test_drill_without_runs_fails() -> None:

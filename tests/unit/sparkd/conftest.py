@@ -1,9 +1,7 @@
-"""Fixtures for the tests of sparkd. The test modules of all packages can import each other."""
+"""Fixtures for the tests of sparkd."""
 
 import asyncio
-import sys
 from contextlib import AsyncExitStack, asynccontextmanager
-from pathlib import Path
 
 import jinja2
 import pytest
@@ -14,9 +12,6 @@ from peer_harness import peer_cluster
 
 from sparkd import audit
 from sparkd.http.ui import rendering
-
-HERE = Path(__file__).resolve().parent
-sys.path += [str(folder) for folder in sorted({test.parent for test in HERE.glob("*/test_*.py")})]
 
 
 @pytest.fixture(autouse=True)

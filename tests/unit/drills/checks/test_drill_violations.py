@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable
 from typing import Any
 
 import pytest
+from drill_observations import GONE, STANDBY, TICK, WALL, Responder, lines, noted, page, state
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.leader_terms import times_without_leader
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.submissions import (
@@ -19,34 +20,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak im
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError, parse_load
 
 EXISTS = v.Capacity(workers=2, cores=8, memory_mb=4096)
-TICK = 0.05
-WALL = 1_000_000.0  # The wall-clock time at monotonic time 0.
-
-Responder = Callable[[float], dict[str, Any]]
 
 
-def page(**changes: Any) -> dict[str, Any]:
-    """Return the response of a healthy leader."""
-    return {"status": "ALIVE", "alive_workers": 2, "workers_cores": 8, "cores_used": 3, "memory_used_mb": 1536, "epoch": 1, **changes}
-
-
-STANDBY = {"status": "STANDBY", "alive_workers": 0, "workers_cores": 0, "cores_used": 0, "memory_used_mb": 0, "epoch": None}
-GONE = {"status": None, "error": "ConnectionRefusedError: [Errno 111] Connection refused"}
 LATE = {"status": None, "error": "TimeoutError: timed out"}
-
-
-def lines(end: float = 40.0, **masters: Responder) -> Iterator[str]:
-    """Return the observer's lines. By default, master a leads until 20 s and master b leads from 21 s."""
-    output: dict[str, Responder] = {
-        "a": lambda at: page() if at < 20 else GONE if at < 23 else STANDBY,
-        "b": lambda at: STANDBY if at < 21 else page(epoch=2),
-        **masters,
-    }
-    yield json.dumps({"kind": "start", "monotonic": 0.0, "wall": WALL})
-    for tick in range(int(end / TICK)):
-        for number, (name, respond) in enumerate(output.items()):
-            begin = tick * TICK + number * 0.01
-            yield json.dumps({"kind": "master", "name": name, "begin": begin, "end": begin + 0.005, **respond(begin)})
 
 
 def watched(source: Iterable[str], daemons: str = "sparkd") -> tuple[v.Watched, v.Violations]:
@@ -166,18 +142,6 @@ def test_only_the_last_line_may_be_truncated() -> None:
 
 def submitted(number: int, driver: str | None = "") -> Submission:
     return Submission(f"k-{number}", float(number), number + 0.3, f"d-{number}" if driver == "" else driver, None if driver == "" else "no")
-
-
-def noted(number: int, host: str = "w1", begin: float | None = None, end: bool = True, pid: int = 0) -> list[str]:
-    at = WALL + (number + 0.5 if begin is None else begin)
-    entry = {"id": f"k-{number}", "host": host, "pid": pid or 100 + number}
-    output = [{**entry, "event": "start", "at": at}, *([{**entry, "event": "end", "at": at + 1.5}] if end else [])]
-    return [json.dumps(one) for one in output]
-
-
-def state(number: int, *output: str, worker: str = "worker-1-10.0.0.1-7078", **more: object) -> list[str]:
-    entry = {"kind": "driver", "id": f"d-{number}", "worker": worker, **more}
-    return [json.dumps({**entry, "at": number + 1.0 + place, "state": one}) for place, one in enumerate(output)]
 
 
 def evaluated(

@@ -8,9 +8,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from drill_observations import WALL, acted, lines, noted, state
 from drill_scenes import ADDRESSES, SETTINGS
-from test_drill_series import acted
-from test_drill_violations import WALL, lines, noted, state
 
 from ansible_collections.spark_ha.standalone.plugins.action import drill_judge, drill_soak
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import soak

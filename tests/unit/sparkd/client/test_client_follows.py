@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import base64
 import contextlib
-import json
 import socket
 import threading
 import time
@@ -16,6 +15,7 @@ from typing import Any
 import pytest
 import waited
 from cli_masters import Masters
+from client_harness import ResponseDropper, closed_port
 from http_fakes import WORKER, report
 
 from sparkd import cli
@@ -27,15 +27,9 @@ from sparkd.core.events import WorkerRegistered
 from sparkd.core.states import MasterStatus
 from sparkd.errors import NotAlive
 from sparkd.http.security.auth import BadToken, verify
-from sparkd.localcluster.spec import free_ports
 from sparkd.rpc import control
 
 COMMAND = {"kind": "command", "argv": ["true"]}
-
-
-def closed_port() -> tuple[str, int]:
-    """Return a loopback address whose port is closed."""
-    return ("127.0.0.1", free_ports(1)[0])
 
 
 @pytest.mark.parametrize(("leader", "known"), [(0, True), (1, True), (1, False), (2, False)])
@@ -156,43 +150,6 @@ def test_failed_write_is_retried_with_the_same_request_id() -> None:
         timer.join()
         assert driver == again
         assert {request_id for _, request_id in masters[0].submitted} == {"the-same"}
-
-
-class ResponseDropper:
-    """A fake master that reads the first `cuts` requests and closes the connection without responding."""
-
-    def __init__(self, cuts: int) -> None:
-        self.left = cuts
-        self.seen: list[dict[str, Any]] = []
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.address = ("127.0.0.1", int(self.listener.getsockname()[1]))
-        self._thread = threading.Thread(target=self._serve, daemon=True)
-        self._thread.start()
-
-    def _serve(self) -> None:
-        while True:
-            try:
-                connection, _ = self.listener.accept()
-            except OSError:
-                return
-            with connection, connection.makefile("rb") as stream:
-                if b"/readyz " in stream.readline():  # A client with a token first checks whether the port requires TLS.
-                    connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
-                    continue
-                length = 0
-                while (line := stream.readline()) not in (b"\r\n", b""):
-                    if line.lower().startswith(b"content-length:"):
-                        length = int(line.split(b":")[1])
-                self.seen.append(json.loads(stream.read(length) or b"{}"))
-                self.left -= 1
-                if self.left < 0:
-                    body = b'{"id":"driver-1","message":""}'
-                    connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
-
-    def close(self) -> None:
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-        self._thread.join(5)
 
 
 def test_lost_response_is_retried_with_the_same_request_id() -> None:

@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 from aiohttp import web
 from cli_masters import Masters
+from client_harness import create, proxy
 from secure_web import KEY, SecureWeb, basic
-from test_proxy_follows import create, proxy
 
 from sparkd import cli
 from sparkd.client import connections, logs

@@ -2,57 +2,18 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 import socket
-import ssl
 import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import Any
 
 import pytest
 from cli_masters import Masters
-from test_client_follows import ResponseDropper, closed_port
+from client_harness import CREATE, KEY, ResponseDropper, closed_port, create, proxy
 
 from sparkd import cli
-from sparkd.client.proxy import BODY_LIMIT, Proxy, serve
-from sparkd.client.rest import Address, Answer, Token, request
-
-KEY = bytes(range(32))
-CREATE = {
-    "action": "CreateSubmissionRequest",
-    "appResource": "/a.jar",
-    "mainClass": "Main",
-    "appArgs": [],
-    "clientSparkVersion": "4.3.0",
-    "environmentVariables": {},
-    "sparkProperties": {"spark.app.name": "n", "spark.driver.memory": "64m"},
-}
-
-
-@contextmanager
-def proxy(
-    masters: list[Address], patience_s: float = 10.0, token: Token | None = None, tls: ssl.SSLContext | None = None, **options: Any
-) -> Iterator[Address]:
-    """Run a proxy on a background event loop and yield its address."""
-    loop = asyncio.new_event_loop()
-    stop, ready = asyncio.Event(), asyncio.Event()
-    address = closed_port()
-    work = serve(Proxy(masters, token or Token(key=KEY), patience_s, tls, **options), *address, ready, stop)
-    thread = threading.Thread(target=loop.run_until_complete, args=(work,), daemon=True)
-    thread.start()
-    asyncio.run_coroutine_threadsafe(ready.wait(), loop).result(10)
-    try:
-        yield address
-    finally:
-        loop.call_soon_threadsafe(stop.set)
-        thread.join(10)
-        loop.close()
-
-
-def create(address: Address, headers: dict[str, str] | None = None) -> Answer:
-    return request(address, "POST", "/v1/submissions/create", CREATE, headers)
+from sparkd.client.proxy import BODY_LIMIT, Proxy
+from sparkd.client.rest import request
 
 
 def test_proxy_adds_the_token() -> None:

@@ -11,10 +11,10 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from cli_jobs import COMMAND, Captured, Harness, WorkerWithLogs
 from cli_masters import Masters
 from http_fakes import WORKER, report
 from polling import until
-from test_cli_jobs import COMMAND, Captured, Harness, WorkerWithLogs
 
 from sparkd import cli
 from sparkd.client import logs

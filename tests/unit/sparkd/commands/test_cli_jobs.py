@@ -13,12 +13,13 @@ import subprocess
 import sys
 import urllib.request
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from cli_jobs import COMMAND, Captured, Harness, WorkerWithLogs
 from cli_masters import Masters
-from http_fakes import WORKER, FakeMaster, FakeWorker, report, serving
+from http_fakes import WORKER, FakeMaster, report, serving
 from secure_web import SecureWeb, basic, bearer
 
 from sparkd import cli
@@ -28,40 +29,11 @@ from sparkd.commands.progress import Progress
 from sparkd.core.cluster import Cluster
 from sparkd.core.events import RegisterApplication, SubmitDriver, WorkerRegistered
 from sparkd.core.submitter import submitter
-from sparkd.core.values import ApplicationDescription, DriverDescription, Policy, Queue
+from sparkd.core.values import ApplicationDescription, Policy, Queue
 from sparkd.http import log_relay
-from sparkd.http.server import RunningServers, start_worker
-from sparkd.processes.logs import LogSlice, read_output
+from sparkd.http.server import start_worker
 
-Captured = pytest.CaptureFixture[str]
-COMMAND = DriverDescription("command", argv=("true",), memory_mb=512)
 SPARK_REQUEST = {"action": "CreateSubmissionRequest", "clientSparkVersion": "4.3.0", "appResource": "a.jar", "mainClass": "Main"}
-
-
-@dataclass
-class WorkerWithLogs(FakeWorker):
-    directory: Path = Path()
-
-    def read_output(self, owner: str, number: int, name: str, offset: int | None, length: int) -> LogSlice:
-        return read_output(self.directory / owner / str(number), name, 0, offset, length)
-
-
-@dataclass
-class Harness:
-    masters: Masters
-    worker: RunningServers
-    directory: Path
-
-    def write(self, process: str, stdout: str = "", stderr: str = "") -> None:
-        (self.directory / process).mkdir(parents=True)
-        (self.directory / process / "stdout").write_text(stdout)
-        (self.directory / process / "stderr").write_text(stderr)
-
-    def failed_driver(self, stdout: str, stderr: str) -> str:
-        driver_id = self.masters[0].handle(SubmitDriver(0, replace(COMMAND, queue="etl", submitted_by="alice"))).id
-        self.write(f"{driver_id}/1", stdout, stderr)
-        self.masters[0].handle(report(driver_id, "FAILED", 1, exit_code=3, message="exit code 3"))
-        return driver_id
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from certificates import Authority
-from test_config_sources import LOCAL, URL, opts, problems
+from config_inputs import LOCAL, URL, opts, problems
 
 from sparkd.config import security
 from sparkd.config.loader import gather, load_master, load_recovery, load_worker, master_settings, worker_settings

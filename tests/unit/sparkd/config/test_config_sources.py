@@ -7,25 +7,13 @@ import os
 from pathlib import Path
 
 import pytest
+from config_inputs import LOCAL, URL, opts, problems
 
 from sparkd import cli
 from sparkd.config import loader as config
 from sparkd.config.keys import KEYS, find
-from sparkd.config.loader import ConfigError, load_master, load_worker
+from sparkd.config.loader import load_master, load_worker
 from sparkd.core.values import Policy
-
-LOCAL = ["-h", "127.0.0.1"]
-URL = "spark://127.0.0.1:7077,127.0.0.1:7078"
-
-
-def problems(role: str, argv: list[str], environ: dict[str, str]) -> tuple[str, ...]:
-    with pytest.raises(ConfigError) as caught:
-        load_master(argv, environ) if role == "master" else load_worker(argv, environ)
-    return caught.value.problems
-
-
-def opts(**properties: object) -> dict[str, str]:
-    return {"SPARK_DAEMON_JAVA_OPTS": " ".join(f"'-Dspark.{name.replace('__', '.')}={value}'" for name, value in properties.items())}
 
 
 def test_source_precedence(tmp_path: Path) -> None:

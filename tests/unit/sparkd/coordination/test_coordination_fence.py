@@ -14,10 +14,10 @@ from unittest.mock import Mock
 
 import pytest
 from certificates import Authority
+from leading_engine import ZOOKEEPER, leading
 from memory_zookeeper import MemoryZooKeeper
 from polling import until
-from test_coordination_minimal_client import SESSION, Server, usual
-from test_coordination_unknown_outcome import ZOOKEEPER, leading
+from scripted_zookeeper import SESSION, Server, usual
 
 from sparkd import cli, fence
 from sparkd.coordination.api import MasterAddress

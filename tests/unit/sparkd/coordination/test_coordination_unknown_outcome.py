@@ -8,7 +8,7 @@ from __future__ import annotations
 import contextlib
 import errno
 import os
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -17,17 +17,15 @@ import pytest
 from async_polling import until
 from coordination_suite import Master, contents
 from kazoo import exceptions
+from leading_engine import DRIVER, ZOOKEEPER, leading
 from memory_zookeeper import MemoryZooKeeper
 
-from sparkd.coordination.api import CoordinationError, Engine, Interrupted, NotLeader, StoreUnavailable
+from sparkd.coordination.api import CoordinationError, Interrupted, NotLeader, StoreUnavailable
 from sparkd.coordination.counter import Counter
 from sparkd.coordination.filesystem import directory
 from sparkd.coordination.filesystem.engine import FilesystemEngine
 from sparkd.coordination.zookeeper.engine import ZookeeperEngine
 from sparkd.settings import RecoverySettings
-
-DRIVER = ("driver", "d", {"n": 1})
-ZOOKEEPER = RecoverySettings(mode="ZOOKEEPER", zookeeper_url="memory:2181", session_timeout_s=60.0, state_dir=Path("/nonexistent"))
 
 
 @pytest.fixture
@@ -35,19 +33,6 @@ def zookeeper(monkeypatch):
     zookeeper = MemoryZooKeeper()
     zookeeper.install(monkeypatch)
     return zookeeper
-
-
-@contextlib.asynccontextmanager
-async def leading(engine: Engine) -> AsyncIterator[Master]:
-    master = Master("a")
-    master.engine = engine
-    await engine.start(master.address, master)
-    try:
-        await master.wait_for("elected")
-        await engine.load()
-        yield master
-    finally:
-        await engine.close()
 
 
 async def assert_unknown_outcome(master: Master, *writes: Any) -> None:

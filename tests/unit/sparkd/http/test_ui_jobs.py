@@ -9,8 +9,8 @@ from pathlib import Path
 import http_fakes
 import pytest
 from secure_web import SecureWeb, basic
-from test_ui_sharing import gauges, page, request, row, visible
 from ui_harness import UiHarness, shared_cluster
+from ui_reading import gauges, page, request, row, visible
 
 from sparkd.commands import manage
 from sparkd.core import codec, events

@@ -5,8 +5,6 @@ from __future__ import annotations
 import asyncio
 import dataclasses
 import json
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from dataclasses import replace
 from html.parser import HTMLParser
 from typing import Any
@@ -14,7 +12,8 @@ from typing import Any
 import aiohttp
 import pytest
 from aiohttp import web
-from ui_harness import SPARK83, FakeMaster, FakeWorker, Served, UiHarness, busy_cluster, serve
+from ui_harness import SPARK83, FakeMaster, FakeWorker, UiHarness, busy_cluster
+from ui_reading import ui_session
 
 from sparkd.coordination.api import SetAside
 from sparkd.core import events
@@ -38,17 +37,6 @@ def unreachable_workers(monkeypatch: pytest.MonkeyPatch) -> None:
         return Tail(problem="The worker is unreachable.")
 
     monkeypatch.setattr("sparkd.http.ui.master_pages.stderr_tail", stderr_tail)
-
-
-@asynccontextmanager
-async def ui_session(daemon: FakeMaster | FakeWorker) -> AsyncIterator[tuple[aiohttp.ClientSession, Served]]:
-    """Serve the fake daemon's web UI, and yield a client session and the server."""
-    served = await serve(daemon)
-    try:
-        async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=20)) as session:
-            yield session, served
-    finally:
-        await served.close()
 
 
 def get(daemon: FakeMaster | FakeWorker, path: str) -> tuple[int, str, dict[str, str]]:

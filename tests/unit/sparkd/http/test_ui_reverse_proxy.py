@@ -8,8 +8,8 @@ import dataclasses
 import aiohttp
 import pytest
 from aiohttp import web
-from test_ui_pages import ui_session
 from ui_harness import FakeMaster, FakeWorker, UiHarness, serve
+from ui_reading import ui_session
 
 from sparkd.config.loader import load_master, load_worker
 from sparkd.core import events

@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
-import html
-import re
 import time
 
-import http_fakes
-from prometheus_client.parser import text_string_to_metric_families
 from ui_harness import UiHarness, shared_cluster
+from ui_reading import gauges, page, request, row, visible
 
 from sparkd.core import events
 from sparkd.core.states import MasterStatus
@@ -17,37 +13,6 @@ from sparkd.core.values import DriverDescription, Policy, Queue
 from sparkd.http.ui import views as ui_views
 
 MARKUP = "<img src=x>"
-
-
-def request(harness: UiHarness, path: str, status: MasterStatus = MasterStatus.ALIVE) -> http_fakes.Reply:
-    async def send() -> http_fakes.Reply:
-        async with http_fakes.serving(http_fakes.FakeMaster(core=harness.cluster, reported_status=status)) as client:
-            return await (client.rest if path.startswith("/sparkd/") else client.web)(path)
-
-    reply = asyncio.run(send())
-    assert reply.status == 200
-    return reply
-
-
-def page(harness: UiHarness, path: str = "/") -> str:
-    return request(harness, path).body.decode()
-
-
-def visible(markup: str) -> str:
-    return " ".join(html.unescape(re.sub(r"<[^>]*>", " ", markup)).split())
-
-
-def row(markup: str, key: str) -> str:
-    """Return the visible text of a table row or list item."""
-    found = re.search(rf'data-key="{key}">(.*?)</(?:tr|li)>', markup, re.DOTALL)
-    assert found is not None, key
-    return visible(found[1])
-
-
-def gauges(harness: UiHarness, status: MasterStatus = MasterStatus.ALIVE) -> dict[tuple[str, str], float]:
-    """Return the samples by metric name and queue."""
-    families = text_string_to_metric_families(request(harness, "/metrics", status).body.decode())
-    return {(sample.name, sample.labels.get("queue", "")): sample.value for family in families for sample in family.samples}
 
 
 def test_queue_table_shows_limits_usage_and_waiting_work() -> None:

@@ -8,7 +8,7 @@ import time
 
 import pytest
 from master_harness import until
-from test_master_pipeline import running_pipeline, settle
+from pipeline_harness import running_pipeline, settle
 
 from sparkd.client.proxy import UpstreamResponse
 from sparkd.coordination.api import NotLeader, StoreUnavailable

@@ -14,7 +14,7 @@ from http_fakes import FakeMaster
 from master_harness import TRUE, alive, settings, until
 from memory_engine import MemoryEngine, MemoryEnsemble
 from peer_harness import Cluster
-from test_master_pipeline import ack, running_pipeline, settle, write
+from pipeline_harness import ack, running_pipeline, settle, write
 
 from sparkd.core.effects import Outcome, Write
 from sparkd.core.events import UnregisterApplication

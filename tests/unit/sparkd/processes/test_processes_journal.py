@@ -8,23 +8,12 @@ import os
 from pathlib import Path
 
 import pytest
+from filled_journal import filled, report
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sparkd.core.values import ProcessRef, ProcessReport
 from sparkd.processes import journal as module
 from sparkd.processes.journal import Contents, Journal, from_line, parse, to_line
-
-
-def report(number: int, state: str = "RUNNING") -> ProcessReport:
-    return ProcessReport(ProcessRef("driver", f"driver-{number}", 1), state, 1, 64)
-
-
-async def filled(path: Path, count: int) -> Journal:
-    journal = Journal(path)
-    for number in range(count):
-        await journal.entry(report(number), wait_s=2.0)
-    return journal
 
 
 def reopened(path: Path) -> Journal:

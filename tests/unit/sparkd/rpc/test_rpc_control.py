@@ -8,11 +8,11 @@ import json
 import logging
 import random
 import struct
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import Callable
 from typing import Any
 
 import pytest
+from control_harness import EPOCH, SECRET, acking_server, raw
 
 from sparkd.core.values import Epoch
 from sparkd.rpc import control
@@ -20,31 +20,7 @@ from sparkd.rpc.control import Connection, ConnectionLost, ControlServer, Protoc
 from sparkd.rpc.messages import Ack, Heartbeat, Leading, Standby
 from sparkd.util.log_limit import LINE_LIMIT
 
-SECRET = b"secret of the cluster"
-EPOCH = Epoch("c1", 7)
 HEADER = struct.Struct(">BBI")
-
-
-@asynccontextmanager
-async def acking_server(handler: control.Handler | None = None, **options: Any) -> AsyncIterator[tuple[ControlServer, asyncio.Queue[Any]]]:
-    """Run a server that queues every message or error that it receives, and answers each message with an Ack."""
-    received: asyncio.Queue[Any] = asyncio.Queue()
-
-    async def listen(connection: Connection) -> None:
-        try:
-            while True:
-                received.put_nowait(await connection.receive())
-                connection.send(Ack(EPOCH, 1))
-        except control.ControlError as error:
-            received.put_nowait(error)
-            raise
-
-    server = await serve("127.0.0.1", 0, SECRET, handler or listen, **options)
-    try:
-        async with asyncio.timeout(10):
-            yield server, received
-    finally:
-        await server.close()
 
 
 async def still_serves(server: ControlServer) -> None:
@@ -52,19 +28,6 @@ async def still_serves(server: ControlServer) -> None:
     connection.send(Heartbeat())
     assert await connection.receive() == Ack(EPOCH, 1)
     connection.close()
-
-
-async def raw(server: ControlServer, data: bytes) -> bytes:
-    """Send bytes, and return everything that the server sends before it closes the connection."""
-    reader, writer = await asyncio.open_connection("127.0.0.1", server.port)
-    try:
-        writer.write(data)
-        await writer.drain()
-        return await reader.read()
-    except ConnectionError:
-        return b""
-    finally:
-        writer.close()
 
 
 def frame(body: Any) -> bytes:

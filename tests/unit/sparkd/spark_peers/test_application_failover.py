@@ -8,10 +8,9 @@ from dataclasses import replace
 import pytest
 from core_harness import CoreHarness, an_app
 from gateway_harness import Driver, GatewayHarness, described
+from gateway_peers import Intruder, app, apps
 from master_harness import alive, engine_of, until
 from peer_harness import Cluster
-from test_spark_gateway import app, apps
-from test_spark_gateway_faults import Intruder
 
 from sparkd.coordination.api import StoreUnavailable
 from sparkd.core import events

@@ -11,9 +11,9 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from apache_master_fakes import Master, Worker, masters, worker
 from counted_steps import steps
 from spark_peers import HOST, line_of
-from test_spark_apache_masters import Master, Worker, masters, worker
 
 from sparkd.processes import verifier
 from sparkd.rpc import messages as wire

@@ -9,29 +9,14 @@ from dataclasses import replace
 
 import pytest
 from gateway_harness import Driver, GatewayHarness, described
+from gateway_peers import app, apps
 from master_harness import alive, engine_of, until
 
 from sparkd.coordination.api import StoreUnavailable
-from sparkd.core.entities import Application
 from sparkd.core.states import ApplicationState, MasterStatus
 from sparkd.core.values import ProcessRef, ResourceProfile
-from sparkd.master.daemon import Master
 from sparkd.rpc import messages as msg
 from sparkd.rpc.spark import messages as sm
-
-
-def app(master: Master, app_id: str) -> Application:
-    cluster = master.cluster()
-    assert cluster is not None
-    found = cluster.application(app_id)
-    assert found is not None
-    return found
-
-
-def apps(master: Master) -> list[str]:
-    cluster = master.cluster()
-    assert cluster is not None
-    return list(cluster.applications)
 
 
 async def test_an_application_registers_once(harness: GatewayHarness) -> None:

@@ -8,12 +8,12 @@ import logging
 from pathlib import Path
 
 import pytest
-from gateway_harness import LINES, Driver, GatewayHarness, described, submission
+from gateway_harness import GatewayHarness, described, submission
+from gateway_peers import Intruder
 from master_harness import alive, until
 
 from sparkd.core.values import DriverDescription
 from sparkd.master.daemon import Master
-from sparkd.rpc.spark import codec, frames
 from sparkd.rpc.spark import messages as sm
 from sparkd.rpc.suid import homes, tables
 from sparkd.rpc.suid.lines import SparkVersions
@@ -26,33 +26,6 @@ def apps(master: Master) -> list[str]:
     cluster = master.cluster()
     assert cluster is not None
     return list(cluster.applications)
-
-
-class Intruder:
-    """A client on another host that claims a driver's address."""
-
-    def __init__(self, driver: Driver) -> None:
-        self.driver = driver
-        self.messages: list[object] = []
-
-    async def connect(self, master: Master) -> Intruder:
-        reader, self.writer = await asyncio.open_connection("127.0.0.1", master.address().port, local_addr=("127.0.0.2", 0))
-        self.listening = asyncio.create_task(self._listen(reader))
-        return self
-
-    async def _listen(self, reader: asyncio.StreamReader) -> None:
-        parser = frames.Parser()
-        while data := await reader.read(65536):
-            parser.feed(data)
-            while (frame := parser.next()) is not None:
-                self.messages.append(codec.decode(frames.parse_request(frame.body).stream, LINES)[0])
-
-    def send(self, message: sm.Message) -> None:
-        stream = codec.encode(message, LINES.newest)
-        self.writer.write(frames.one_way_frame(frames.request_body(self.driver.env.me, None, "Master", stream)))
-
-    def register(self, description: sm.AppDescription) -> None:
-        self.send(sm.RegisterApplication(description, self.driver.env.ref("AppClient")))
 
 
 async def test_impostor_cannot_finish_the_application_of_a_connected_driver(harness: GatewayHarness) -> None:

@@ -1,0 +1,94 @@
+"""The decisions about spark_python_packages, and the client's check of its Python."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import jinja2
+import pytest
+from project import ROOT
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_lock, python_packages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
+
+TEMPLATE = ROOT / "templates/client/check-python.py.j2"
+OWN = f"{sys.version_info.major}.{sys.version_info.minor}"
+
+
+def probe(**fields: Any) -> dict[str, Any]:
+    return {"users": [], "applications": None, "installed": {"first": 100, "second": 200, "current": 300}, "activated": 310, **fields}
+
+
+@pytest.mark.parametrize(
+    ("name", "started", "kept"),
+    [("etl", 50, []), ("etl", 150, ["first"]), ("etl", 305, ["first", "second"]), ("etl", 320, []), ("server", 150, [])],
+)
+def test_an_application_without_processes_keeps_the_environments_that_it_may_use(name: str, started: int, kept: list[str]) -> None:
+    probes = {"w": probe(), "m": probe(applications=[{"id": "app-1", "name": name, "started": started}])}
+    assert list(python_packages.needed(probes, ["first", "second"], ["server"])) == kept
+
+
+def test_a_process_on_any_host_keeps_its_environment() -> None:
+    probes = {"m": probe(applications=[]), "w": probe(users=[{"version": "second", "program": "python3"}])}
+    assert list(python_packages.needed(probes, ["first", "second"], [])) == ["second"]
+
+
+def test_all_environments_are_kept_without_a_leader() -> None:
+    assert list(python_packages.needed({"m": probe()}, ["first", "second"], [])) == ["first", "second"]
+
+
+@pytest.mark.parametrize(
+    ("requirements", "uses_arrow"), [([], False), (["pandas", "pyarrow-stubs"], False), (["Pandas[xml]<3", "pyarrow >=18"], True)]
+)
+def test_plain_udfs_use_arrow_only_with_pandas_and_pyarrow(requirements: list[str], uses_arrow: bool) -> None:
+    assert python_packages.udf_properties(requirements).get("spark.sql.execution.pythonUDF.arrow.enabled", True) is uses_arrow
+
+
+@pytest.mark.parametrize("entry", ["<3", "-r other.txt", "a\n--no-index", "own @ https://me:hunter2@example.com/own.whl", "PySpark==4.3.0"])
+def test_invalid_requirements_are_rejected(entry: str) -> None:
+    with pytest.raises(ArtifactError, match="spark_python_packages contains") as error:
+        python_lock.requirements(["numpy", entry])
+    assert "hunter2" not in str(error.value)
+
+
+def test_pips_environment_overrides_its_files() -> None:
+    listing = ":env:.index-url='env'\ndownload.cert='download'\nglobal.cert='global'\nglobal.index-url='file'\ninstall.proxy='install'\n"
+    assert python_lock.pip_settings(listing) == {"index-url": "env", "cert": "download"}
+
+
+@pytest.mark.parametrize(
+    ("python", "numpy", "spark", "warning"),
+    [
+        (OWN, "2.4.0", ["4.3.0", "3.5.9"], ""),
+        ("3.1", "2.4.0", ["3.5.9"], "Python 3.1"),
+        (OWN, "1.26.4", ["3.5.9"], "numpy==1.26.4"),
+        (OWN, "2.4.0", ["4.3.0"], "pyspark==4.3.0"),
+    ],
+)
+def test_the_client_is_warned_about_its_python(tmp_path: Path, python: str, numpy: str, spark: list[str], warning: str) -> None:
+    for name, version in (("numpy", "2.1.0"), ("pyspark", "3.5.1")):
+        (tmp_path / f"{name}-{version}.dist-info").mkdir()
+        (tmp_path / f"{name}-{version}.dist-info/METADATA").write_text(f"Name: {name}\nVersion: {version}\n")
+    engine = jinja2.Environment()  # noqa: S701
+    engine.filters["to_json"] = json.dumps
+    script = engine.from_string(TEMPLATE.read_text()).render(
+        computed={"python": python, "packages": {"numpy": numpy}, "spark_versions": spark}
+    )
+    done = subprocess.run([sys.executable, "-c", script], cwd=tmp_path, capture_output=True, text=True, check=True)
+    assert warning in done.stderr and bool(done.stderr) == bool(warning)
+
+
+def test_a_master_that_missed_a_change_does_not_revert_it() -> None:
+    stale = probe(current="first", activated=110, locks={"first": "old"})
+    updated = probe(current="second", activated=210, locks={"first": "old", "second": "new"})
+    assert [python_packages.deployed(masters)[0] for masters in ([stale, updated], [updated, stale])] == ["new", "new"]
+
+
+def test_the_launcher_asks_for_site_yml_if_its_python_was_removed(tmp_path):
+    (tmp_path / "python3").symlink_to(tmp_path / "python3.11")
+    done = subprocess.run(["sh", "-c", python_packages.launcher(f"{tmp_path}/python3")], capture_output=True, text=True)
+    assert done.returncode == 127 and "Run site.yml" in done.stderr

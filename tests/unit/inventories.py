@@ -1,0 +1,56 @@
+"""Build inventories from the roles' defaults, and validate them with preflight's rules."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import yaml
+from project import ROOT
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
+
+
+def load(path: Path) -> dict[str, Any]:
+    return yaml.safe_load(path.read_text()) if path.is_file() else {}
+
+
+SPECS: dict[str, dict[str, Any]] = {}
+DEFAULTS: dict[str, Any] = {}
+for role in sorted((ROOT / "roles").iterdir()):
+    DEFAULTS.update(load(role / "defaults" / "main.yml") or {})
+    for entry in (load(role / "meta" / "argument_specs.yml").get("argument_specs") or {}).values():
+        for option, option_spec in (entry.get("options") or {}).items():
+            SPECS.setdefault(option, {}).update(option_spec or {})
+for option_spec in (spec for spec in SPECS.values() if "{{" in str(spec.get("default"))):
+    del option_spec["default"]  # The action preflight_inventory also removes computed defaults.
+LINES = load(ROOT / "roles" / "cluster" / "vars" / "main" / "main.yml")["cluster_spark_lines"]
+PLAIN = {name: value for name, value in DEFAULTS.items() if not (isinstance(value, str) and "{{" in value)}
+LAB = {
+    "zookeeper": ["spark82", "spark83", "spark84"],
+    "spark_masters": ["spark82", "spark83"],
+    "spark_workers": ["spark83", "spark84"],
+}
+
+
+def inventory(
+    groups: dict[str, list[str]] | None = None,
+    everyone: dict[str, Any] | None = None,
+    hosts: dict[str, dict[str, Any]] | None = None,
+    **more: Any,
+) -> preflight_model.Inventory:
+    """Return the lab's inventory with changes: for all hosts, and per host."""
+    members = LAB if groups is None else groups
+    names = list(dict.fromkeys([*(host for group in members.values() for host in group), *(hosts or {})]))
+    values, own = {}, {}
+    for number, host in enumerate(names):
+        own[host] = {"ansible_host": f"192.168.88.{82 + number}", **(everyone or {}), **(hosts or {}).get(host, {})}
+        values[host] = {**PLAIN, "spark_daemons": "apache", "cluster_address": host, **own[host]}
+    return preflight_model.Inventory(
+        groups={"all": names, "ungrouped": [], **members}, values=values, given=own, specs=SPECS, lines=LINES, **more
+    )
+
+
+def one(found: list[preflight_model.Problem]) -> preflight_model.Problem:
+    assert len(found) == 1, preflight_model.report(found, [], "")
+    return found[0]

@@ -1,0 +1,35 @@
+"""Every playbook rejects an unsupported ansible-core."""
+
+import pytest
+import yaml
+from ansible.errors import AnsibleLookupError
+from packaging.specifiers import SpecifierSet
+from project import ROOT
+
+from ansible_collections.spark_ha.standalone.plugins.lookup.required_hosts import LookupModule
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils import ansible_version
+
+
+@pytest.mark.parametrize("version", ["2.9.27", "2.16.20", "2.18.19", "2.23.0b1"])
+def test_the_error_has_the_versions_and_the_install_command(version, monkeypatch):
+    monkeypatch.setattr("ansible.release.__version__", version)
+    with pytest.raises(AnsibleLookupError, match=f"2.19 to 2.22, but this is ansible-core {version}") as error:
+        LookupModule().run([])
+    assert "pip install 'ansible-core>=2.19,<2.23'" in str(error.value)
+
+
+def test_the_check_accepts_the_versions_that_the_collection_declares():
+    declared = SpecifierSet(yaml.safe_load((ROOT / "meta/runtime.yml").read_text())["requires_ansible"])
+    for minor in range(40):
+        version = f"2.{minor}.1"
+        assert (ansible_version.problem(version, "requirements.txt") == "") == (version in declared)
+
+
+def first_play(path):
+    play = yaml.safe_load(path.read_text())[0]
+    return first_play(path.parent / play["import_playbook"]) if "import_playbook" in play else play
+
+
+def test_every_playbook_starts_with_the_check():
+    for path in (*ROOT.glob("playbooks/*.yml"), *ROOT.glob("playbooks/*/*.yml")):
+        assert "required_hosts" in first_play(path)["hosts"], path

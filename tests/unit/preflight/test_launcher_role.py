@@ -1,0 +1,105 @@
+"""The decisions and the preflight checks that deploy the launcher."""
+
+from __future__ import annotations
+
+import hashlib
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+from inventories import inventory
+
+from ansible_collections.spark_ha.standalone.plugins.action import job_launcher
+from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import LAUNCHER_UNITS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import launcher
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import launcher as rules
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import launcher_probe
+
+LIMITED = {"spark_daemons": "sparkd", "spark_job_limits": True}
+JOB = "spark-launcher@1-2-999.service loaded active running Spark driver or executor (PID 2/UID 999)\r\n"
+
+
+def write(root: Path, files: dict[str, str]) -> None:
+    for name, text in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+
+
+def test_the_unit_files_of_running_jobs_are_removed_later():
+    idle = "spark-jobs:x:996:alice,spark\r\nActiveState=active\r\nUnitFileState=enabled\r\n"
+    assert launcher.parse(idle) == launcher.State(["alice", "spark"], True, True, False)
+    assert launcher.unit_files(launcher.parse(idle), False) == dict.fromkeys(LAUNCHER_UNITS, False)
+    assert launcher.unit_files(launcher.parse(idle + JOB), False) == {"spark-launcher.socket": False}
+    assert launcher.unit_files(launcher.parse(idle + JOB), True) == dict.fromkeys(LAUNCHER_UNITS, True)
+
+
+@pytest.mark.parametrize(
+    ("group", "member", "option"), [("", True, ["--add"]), ("", False, []), ("g:x:1:spark", True, []), ("g:x:1:spark", False, ["--delete"])]
+)
+def test_membership_changes_only_if_it_differs(group, member, option):
+    assert launcher.membership(launcher.parse(group), "spark", "g", member)[1:2] == option
+
+
+@pytest.mark.parametrize(("users", "members", "option"), [(False, "", "--add"), (True, "spark", "--delete")])
+def test_the_action_starts_the_socket_and_lets_spark_run_jobs_only_without_separate_users(users, members, option):
+    variables = {"cluster_has_launcher": True, "spark_separate_users": users, "spark_user": "spark", "spark_jobs_group": "jobs"}
+    action = Mock(variables=variables, result={"paths": ["changed"]}, query=lambda _: (0, f"jobs:x:1:{members}"))
+    job_launcher.ActionModule.steps(action)
+    assert [" ".join(call.args) for call in action._run.call_args_list] == [
+        f"gpasswd {option} spark jobs",
+        "systemctl daemon-reload",
+        "systemctl enable spark-launcher.socket",
+        "systemctl restart spark-launcher.socket",
+    ]
+
+
+def test_limits_require_sparkd_on_all_masters_and_workers():
+    assert list(rules.check(inventory(everyone=LIMITED))) == []
+    (apache,) = rules.check(inventory(everyone={"spark_job_limits": True}))
+    (partial,) = rules.check(inventory(everyone=LIMITED, hosts={"spark84": {"spark_job_limits": False}}))
+    assert "spark_daemons: sparkd" in apache.fix and partial.hosts == ("spark84",)
+
+
+@pytest.mark.parametrize(
+    ("host", "found", "stops_all", "expected"),
+    [
+        ("spark84", {}, False, ""),
+        ("spark84", {"controllers": ["cpu"]}, False, "missing or read-only: memory."),
+        ("spark82", {"controllers": []}, False, ""),
+        ("spark82", {"outdated": ["spark-master.service"]}, False, "spark-master.service must be upgraded first"),
+        ("spark82", {"outdated": ["spark-master.service"]}, True, ""),
+        ("spark84", {"untrusted": {"sparkd_install_root": "/opt"}}, False, "other than root can change /opt"),
+    ],
+)
+def test_hosts_that_cannot_enforce_limits_are_rejected(host, found, stops_all, expected):
+    needs = {host: {"launcher": rules.request(inventory(everyone=LIMITED), host)}}
+    facts = {"launcher": {"controllers": ["cpu", "memory"], "untrusted": {}, **found}}
+    problems = [problem.problem for problem in rules.evaluate(needs, {host: {"facts": facts}}, stops_all)]
+    assert [expected in problem for problem in problems] == ([True] if expected else [])
+
+
+@pytest.mark.parametrize(
+    ("files", "expected"),
+    [
+        ({"sys/fs/cgroup/cgroup.controllers": "cpu io\n"}, ["cpu", "io"]),
+        ({"proc/1/cgroup": "1:name=systemd:/init.scope\n", "sys/fs/cgroup/memory/tasks": ""}, ["memory"]),
+        ({"proc/1/cgroup": "1:name=systemd:/pod/init.scope\n", "sys/fs/cgroup/memory/tasks": "", "sys/fs/cgroup/cpu/pod/t": ""}, ["cpu"]),
+    ],
+)
+def test_the_probe_finds_the_controllers_that_systemd_can_use(tmp_path, files, expected):
+    write(tmp_path, files)
+    assert launcher_probe.probe({"limits": True, "install_root": str(tmp_path)}, [], tmp_path)["controllers"] == expected
+
+
+def test_the_probe_finds_daemons_that_were_started_with_a_release_without_the_launcher(tmp_path):
+    write(tmp_path, {"sparkd-1/.artifact.sha256": "old", "sparkd-2/.artifact.sha256": "new", f"sparkd-2/{launcher.SCRIPT}": ""})
+    write(tmp_path, {"proc/1/cgroup": ""})
+    write(tmp_path, {f"run/{text}/started-with": hashlib.sha256(text.encode()).hexdigest() for text in ("old", "new")})
+    found = launcher_probe.probe({"limits": True, "install_root": str(tmp_path)}, ["old.service", "new.service"], tmp_path)
+    assert found["outdated"] == ["old.service"]
+
+
+def test_the_probe_finds_code_that_other_accounts_can_change(tmp_path):
+    tmp_path.chmod(0o777)
+    found = launcher_probe.probe({"code": {"good": "/bin/sh", "bad": str(tmp_path / "python")}}, [], tmp_path)
+    assert found["untrusted"] == {"bad": str(tmp_path)}

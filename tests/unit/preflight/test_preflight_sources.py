@@ -1,0 +1,31 @@
+"""Preflight reports the variables that a software source requires or ignores."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from inventories import inventory, one
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import sources as preflight_sources
+
+
+@pytest.mark.parametrize(
+    ("everyone", "variable", "fix", "warning"),
+    [
+        ({"spark_source": "local"}, "spark_local_file", "the path of the Spark distribution", False),
+        ({"scala_source": "archive"}, "scala_checksum", "scala_source: spark", False),
+        ({"zookeeper_version": "3.8.4"}, "zookeeper_version", "zookeeper_source: archive", True),
+        ({"zookeeper_admin_enabled": True}, "zookeeper_admin_enabled", "zookeeper_source: archive", True),
+        ({"spark_extra_versions": ["3.5.8"]}, "spark_extra_versions", 'spark_extra_checksums: {"3.5.8"', False),
+    ],
+)
+def test_sources(everyone: dict[str, Any], variable: str, fix: str, warning: bool) -> None:
+    found = one(preflight_sources.check(inventory(everyone=everyone, checksums=["4.3.0", "3.5.9"])))
+    assert (found.variable, found.warning) == (variable, warning)
+    assert fix in found.fix
+
+
+def test_variables_that_the_source_uses_are_accepted() -> None:
+    everyone = {"zookeeper_source": "archive", "zookeeper_version": "3.8.4", "spark_extra_versions": ["3.5.9"]}
+    assert preflight_sources.check(inventory(everyone=everyone, checksums=["4.3.0", "3.5.9"])) == []

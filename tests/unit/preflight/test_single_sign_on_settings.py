@@ -1,0 +1,57 @@
+"""The variables spark_oidc_* pass preflight, and reach a master's settings."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from inventories import one
+from secure_inventories import problems
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import java_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import sparkd_options
+from sparkd.config.loader import ConfigError, load_master
+from sparkd.settings import OidcSettings
+
+VARIABLES = {
+    "spark_oidc_issuer": "https://login.example.org/main/",
+    "spark_oidc_audience": "spark",
+    "spark_oidc_name_claim": "sub",
+    "spark_oidc_groups_claim": "roles",
+    "spark_oidc_viewer_groups": ["All Staff", "/guests"],
+    "spark_oidc_operator_groups": ["ops"],
+    "spark_oidc_ca_file": "/etc/company.pem",
+}
+
+
+def test_variables_reach_the_master(tmp_path: Path) -> None:
+    def load(properties: dict) -> OidcSettings | None:
+        return load_master(["--host", "127.0.0.1"], {"SPARK_MASTER_OPTS": java_options(properties)}).oidc
+
+    assert problems(**VARIABLES) == [] and sparkd_options(VARIABLES, "worker") == {}
+    (tmp_path / "users").touch(0o600)
+    options, users = sparkd_options(VARIABLES, "master"), {"spark.sparkd.web.usersFile": str(tmp_path / "users")}
+    issuer, groups = VARIABLES["spark_oidc_issuer"], (("All Staff", "/guests"), ("ops",))
+    assert load(options | users) == OidcSettings(issuer, "spark", "sub", "roles", *groups, Path("/etc/company.pem"))
+    assert load(users) is None
+    for incomplete, needed in ((options, "usersFile"), (users | {"spark.sparkd.oidc.issuer": issuer}, "audience")):
+        with pytest.raises(ConfigError, match=needed):
+            load(incomplete)
+
+
+@pytest.mark.parametrize(
+    ("change", "variable", "warning"),
+    [
+        ({"cluster_secure": False}, "spark_oidc_issuer", False),
+        ({"spark_oidc_issuer": "http://login.example.org"}, "spark_oidc_issuer", False),
+        ({"spark_oidc_issuer": ""}, "spark_oidc_audience", True),
+        ({"spark_oidc_audience": ""}, "spark_oidc_audience", False),
+        ({"spark_oidc_name_claim": "preferred_username"}, "spark_oidc_name_claim", True),
+        ({"spark_oidc_operator_groups": ["cn=ops,dc=org"]}, "spark_oidc_operator_groups", False),
+        ({"spark_oidc_ca_file": "files/ca.pem"}, "spark_oidc_ca_file", False),
+        ({"spark_oidc_ca_file": "/tmp/ca.pem"}, "spark_oidc_ca_file", False),
+    ],
+)
+def test_preflight(change: dict, variable: str, warning: bool) -> None:
+    found = one(problems(**VARIABLES | change))
+    assert (found.variable.partition(",")[0], found.warning) == (variable, warning)

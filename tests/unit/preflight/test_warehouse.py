@@ -1,0 +1,65 @@
+"""spark_warehouse_dir: its property, its preflight rules and the units' sandbox."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from inventories import LAB, inventory, one
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_config, unit_paths
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules, warehouse
+
+WITH = {**LAB, "spark_connect": ["edge"]}
+OWN = {"spark.sql.warehouse.dir": "/mnt/own"}
+
+
+@pytest.mark.parametrize(("value", "expected"), [("", None), ("/mnt/tables", "file:///mnt/tables"), ("s3a://b/tables", "s3a://b/tables")])
+def test_the_property(value: str, expected: str | None) -> None:
+    assert spark_config.warehouse_properties({"spark_warehouse_dir": value}).get("spark.sql.warehouse.dir") == expected
+
+
+def test_preflight_warns_if_a_connect_server_has_executors_on_other_hosts() -> None:
+    found = one(rules.check(inventory(WITH)))
+    assert (found.hosts, found.variable, found.warning) == (("edge",), "spark_warehouse_dir", True)
+    assert not list(warehouse.check(inventory({**WITH, "spark_workers": ["edge"]})))
+
+
+@pytest.mark.parametrize(("location", "count"), [("/mnt/t", 1), ("hdfs://host/t", 1), ("s3a://b/t", 0)])
+def test_preflight_warns_about_overlapping_appends_to_a_shared_catalogs_tables(location: str, count: int) -> None:
+    given = {"spark_warehouse_dir": location, "spark_defaults": {"spark.sql.catalogImplementation": "hive"}}
+    assert [(found.variable, found.warning) for found in warehouse.check(inventory(LAB, given))] == [("spark_warehouse_dir", True)] * count
+
+
+def test_preflight_warns_about_overlapping_appends_of_connect_sessions() -> None:
+    given = {"spark_warehouse_dir": "/mnt/t", "spark_connect_properties": {"spark.sql.catalogImplementation": "hive"}}
+    groups = {"spark_masters": ["a"], "spark_workers": ["a"], "spark_connect": ["a"]}
+    assert [(found.variable, found.warning) for found in warehouse.check(inventory(groups, given))] == [("spark_warehouse_dir", True)]
+
+
+@pytest.mark.parametrize(
+    "given",
+    [
+        {"spark_warehouse_dir": "/mnt/t"},
+        {"spark_warehouse_dir": "s3a://b/t", "spark_connectors": ["s3"]},
+        {"spark_defaults": OWN},
+        {"spark_connect_properties": OWN},
+    ],
+)
+def test_preflight_accepts_a_configured_warehouse(given: dict[str, Any]) -> None:
+    assert not rules.check(inventory(WITH, given))
+
+
+@pytest.mark.parametrize("value", ["tables", "/", "/mnt/my tables", "file:///mnt/tables", 5])
+def test_preflight_rejects_an_invalid_location(value: object) -> None:
+    found = one(list(warehouse.check(inventory(WITH, {"spark_warehouse_dir": value}))))
+    assert (found.variable, found.warning) == ("spark_warehouse_dir", False)
+
+
+def test_preflight_rejects_a_second_location() -> None:
+    assert one(rules.check(inventory(LAB, {"spark_warehouse_dir": "/mnt/t", "spark_defaults": OWN}))).variable == "spark_defaults"
+
+
+def test_the_sandbox_allows_the_warehouse_but_does_not_wait_for_its_mount() -> None:
+    sandbox = unit_paths.sandbox({"spark_warehouse_dir": "/usr/local/tables"}, "worker")
+    assert (sandbox["writable"], sandbox["mounts"]) == (["/usr/local/tables"], [])

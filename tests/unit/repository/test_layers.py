@@ -1,0 +1,79 @@
+"""A package imports only from the layers below its own."""
+
+import ast
+import graphlib
+import re
+from importlib.util import resolve_name
+
+import pytest
+from project import ROOT
+
+PLUGINS = "ansible_collections.spark_ha.standalone.plugins"
+#: One layer per string, from the top to the bottom. The packages of one layer do not import each other.
+SPARKD = [
+    "cli packaging former",
+    "commands",
+    "master worker up",
+    "spark_peers localcluster client fence",
+    "http",
+    "processes",
+    "rpc errors uploads",
+    "config coordination audit",
+    "settings util",
+    "core",
+    "shared __init__ __version__",
+    "aliases",
+]
+MODULE_UTILS = [
+    "drills",
+    "preflight backup client support",
+    "status verify",
+    "services",
+    "connect",
+    "install",
+    "ownership certificates lock topology lab_podman page_block quiet_module wordcount",
+    "catalogue procfs",
+    "sparkd latchkeeper probes atomic_files formatting host_script mounts observations option_values system_directories "
+    "untrusted_files variable_keys",
+]
+
+
+def imports(directory, package):
+    """Yield each file below `directory` with each name that it imports from `package`, both relative to the package."""
+    for file in (ROOT / directory).rglob("*.py"):
+        path = file.relative_to(ROOT / directory)
+        for node in ast.walk(ast.parse(file.read_bytes())):
+            if isinstance(node, ast.Import | ast.ImportFrom):
+                source = "." * node.level + (node.module or "") if isinstance(node, ast.ImportFrom) else ""
+                prefix = source and resolve_name(source, ".".join([package, *path.parent.parts])) + "."
+                names = (prefix + alias.name for alias in node.names)
+                yield from ((path, name.removeprefix(f"{package}.")) for name in names if name.startswith(f"{package}."))
+
+
+@pytest.mark.parametrize(
+    ("directory", "package", "layers"),
+    [("daemons/sparkd", "sparkd", SPARKD), ("plugins/module_utils", f"{PLUGINS}.module_utils", MODULE_UTILS)],
+)
+def test_imports_point_to_lower_layers(directory, package, layers):
+    depth = {name: number for number, layer in enumerate(layers) for name in layer.split()}
+    edges = {(path.parts[0].removesuffix(".py"), name.partition(".")[0]) for path, name in imports(directory, package)}
+    assert {name for edge in edges for name in edge} - depth.keys() == set(), "add these packages to a layer"
+    assert {(user, used) for user, used in edges if user != used and depth[user] >= depth[used]} == set()
+
+
+def test_only_the_drills_import_from_the_drills():
+    users = {path for path, name in imports("plugins", PLUGINS) if name.startswith("module_utils.drills")}
+    assert {path for path in users if not path.parts[1].startswith("drill")} == set()
+
+
+def test_the_client_has_no_import_cycle():
+    graph = {}
+    for path, name in imports("daemons/sparkd/client", "sparkd.client"):
+        graph.setdefault(".".join(path.with_suffix("").parts), set()).update((name, name.rpartition(".")[0]))
+        assert path.parts[0] != "projects" or name.startswith("projects."), f"{path} imports {name}"
+    graphlib.TopologicalSorter(graph).prepare()
+
+
+def test_no_file_imports_a_test_file():
+    importers = [path for path in (ROOT / "tests").rglob("*.py") if re.search(r"(?m)^\s*(from|import) test_", path.read_text())]
+    assert importers == [], "move the shared code to a helper module or a fixture"
