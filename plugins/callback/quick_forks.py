@@ -1,7 +1,7 @@
-"""Tune Python's garbage collector to make Ansible's forks cheaper.
+"""Make Ansible's forks cheaper.
 
 Ansible forks a process for each task and host. A garbage collection in the child writes to every inherited object, which forces the
-kernel to copy the shared memory pages.
+kernel to copy the shared memory pages. Each child also has to import the plugins that the main process has not loaded.
 """
 
 from __future__ import annotations
@@ -10,13 +10,15 @@ import gc
 import os
 
 from ansible.plugins.callback import CallbackBase
+from ansible.plugins.loader import filter_loader
 
 DOCUMENTATION = r"""
 name: quick_forks
 type: aggregate
 short_description: Less CPU time on the controller
 description:
-  - Excludes inherited objects from garbage collection in a task's process, and collects less often. Prints nothing.
+  - Excludes inherited objects from garbage collection in a task's process, and collects less often.
+  - Loads the filter plugins once, instead of in each task's process. Prints nothing.
 author: spark-ha contributors (!UNKNOWN)
 requirements:
   - named in callbacks_enabled of ansible.cfg
@@ -27,7 +29,7 @@ YOUNG_OBJECTS = 100_000
 
 
 class CallbackModule(CallbackBase):  # type: ignore[misc]
-    """Configures the garbage collector when Ansible loads the callback."""
+    """Prepares the main process when Ansible loads the callback."""
 
     CALLBACK_VERSION = 2.0
     CALLBACK_TYPE = "aggregate"
@@ -38,3 +40,5 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
         super().__init__()
         gc.set_threshold(YOUNG_OBJECTS)
         os.register_at_fork(after_in_child=gc.freeze)
+        # The first search for any filter imports every file in filter_plugins, and with these files much of the collection.
+        filter_loader.get("bool")
