@@ -30,9 +30,9 @@ def until(condition, what):
     pytest.fail(f"timed out while waiting for {what}")
 
 
-def copy_example(directory, lab_name, network, variables):
+def copy_example(directory, lab_name, network, variables, checkout=ROOT):
     """Copy the example inventory into `directory`, and add the lab's settings and `variables`. All hosts mount /srv/shared."""
-    inventory = shutil.copytree(ROOT / "inventory/example", directory / "inventory")
+    inventory = shutil.copytree(checkout / "inventory/example", directory / "inventory")
     hosts = inventory / "hosts.yml"
     hosts.write_text(hosts.read_text().replace("192.0.2.", f"{network}."))
     keys = directory / ".lab" / lab_name
