@@ -1,6 +1,7 @@
 ---
 # Hand leadership over to a standby master, and measure the time without a leader. The former leader returns as STANDBY.
-# --check stops after the checks. The playbook fails while the leader lists active drivers, unless you pass -e accept_driver_loss=true.
+# --check stops after the checks.
+# With the Apache daemons, the playbook fails while the leader lists active drivers, unless you pass -e accept_driver_loss=true.
 
 - name: Lock the cluster
   hosts: "{{ lookup('spark_ha.standalone.required_hosts') }}"

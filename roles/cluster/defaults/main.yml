@@ -37,7 +37,7 @@ spark_block_manager_port: 21000 # First port of the range for block managers in 
 spark_app_ui_port: 22000 # First port of the HTTP range for application UIs in a secure cluster (spark.ui.port). The HTTPS range follows it.
 spark_port_range: 1000 # Number of ports in each range of a secure cluster. A worker needs up to two driver ports per core.
 spark_daemons: sparkd # Daemon implementation of masters and workers. A change stops the old daemons and starts the new ones.
-spark_version: 4.3.0 # Spark version. 4.3.0 and 3.5.9 are tested. Any other release needs spark_checksum.
+spark_version: 4.3.0 # Spark version.
 spark_python_packages: [] # Python packages for drivers, executors, shells and Connect servers, as requirements such as `pandas>=2.2,<3`.
 spark_connectors: [] # Connectors for all applications, with their dependencies.
 spark_maven_repositories: [central] # URLs of the repositories for spark_connectors, in the order of the search.

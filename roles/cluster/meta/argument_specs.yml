@@ -157,7 +157,9 @@ argument_specs:
         choices: [sparkd, apache]
         default: sparkd
       spark_version:
-        description: Spark version. 4.3.0 and 3.5.9 are tested. Any other release needs spark_checksum.
+        description: >-
+          Spark version. 4.3.0 and 3.5.9 are tested. The checksums of these versions and of 4.1.4 and 3.5.10 on PyPI are built in. Other
+          versions from PyPI need spark_checksum.
         default: 4.3.0
       spark_python_packages:
         description: >-

@@ -31,5 +31,5 @@ spark_extra_jars: [] # Additional jars for Spark's class path, such as JDBC driv
 spark_conf_files: {} # Additional text files in spark_conf_dir, such as hive-site.xml, by file name.
 spark_loggers: {} # Log levels by log4j2 logger name, for applications and Java daemons.
 spark_log_level: info # Log level of daemons and applications.
-spark_log_max_size: 20MB # Size at which a daemon's log is rotated, such as 20MB.
-spark_log_max_files: 10 # Number of rotated log files to keep for each daemon.
+spark_log_max_size: 20MB # Size at which the log file of a Spark JVM daemon, such as an Apache master, is rotated.
+spark_log_max_files: 10 # Number of rotated log files to keep for each Spark JVM daemon.

@@ -162,10 +162,12 @@ argument_specs:
         choices: [error, warn, info, debug, trace]
         default: info
       spark_log_max_size:
-        description: Size at which a daemon's log is rotated, such as 20MB.
+        description: >-
+          Size at which the log file of a Spark JVM daemon, such as an Apache master, is rotated. sparkd logs to the systemd journal
+          instead.
         default: 20MB
       spark_log_max_files:
-        description: Number of rotated log files to keep for each daemon.
+        description: Number of rotated log files to keep for each Spark JVM daemon.
         type: int
         default: 10
   configure:

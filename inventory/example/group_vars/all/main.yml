@@ -1,6 +1,6 @@
 ---
-# Settings for all hosts of the cluster. You need to review only the first three sections. The other sections show defaults and
-# commented-out examples. docs/reference/variables.md lists every variable.
+# Settings for all hosts of the cluster. Review the first four sections. The other sections have working values and commented-out examples.
+# See docs/plan.md before the first deployment, and docs/production.md afterwards. docs/reference/variables.md lists every variable.
 
 # --- Cluster name and ssh access ---
 
