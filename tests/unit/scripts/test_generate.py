@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import contextlib
+import re
 from pathlib import Path
 
 import project
 import pytest
 import yaml
+
+from sparkd import cli
 
 script = project.script("generate")
 
@@ -44,3 +48,24 @@ def test_computed_defaults_are_shown(tmp_path: Path) -> None:
     roles = _roles(tmp_path, "description: Either a | b.\n    default: !unsafe '{{ thing_b | default(1) }}'")
     assert not list(script.problems(roles, tmp_path))
     assert "| `thing_a` | str | `{{ thing_b \\| default(1) }}` |  | Either a \\| b. |" in script.variables_page(roles)
+
+
+@pytest.mark.parametrize("command", cli.COMMANDS)
+def test_the_command_reference_has_every_option(command: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "1000")  # argparse would wrap lines at the hyphens of an option.
+    with contextlib.suppress(SystemExit):
+        cli.run([command, "--help"])
+    option = re.compile(r"--[a-z][\w-]*")
+    printed = set(option.findall(capsys.readouterr().out)) - {"--help"}
+    page = (project.ROOT / "docs/reference/commands.md").read_text()
+    section = page.partition(f"### sparkd {command}\n")[2].partition("\n##")[0]
+    assert section
+    assert printed <= set(option.findall(section))
+
+
+def test_the_command_reference_does_not_depend_on_the_machine(monkeypatch: pytest.MonkeyPatch) -> None:
+    expected = script.commands_block()
+    for name, value in {"COLUMNS": "30", "FORCE_COLOR": "1", "HOME": "/other", "SPARK_HOME": "/other", "SPARKD_TOKEN_FILE": "/t"}.items():
+        monkeypatch.setenv(name, value)
+    monkeypatch.setattr("os.cpu_count", lambda: 123)
+    assert script.commands_block() == expected
