@@ -82,7 +82,7 @@ slowest := --durations 10 --durations-min 10
 test: check integration-core ## Run ruff, mypy, unit tests, the fault simulation and a few tests with real ZooKeeper and Spark
 
 .PHONY: test-extra
-test-extra: lint workloads molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root, takes up to an hour)
+test-extra: lint docs workloads molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root, takes up to an hour)
 
 .PHONY: check
 check: lint-python unit ## Run ruff, mypy, unit tests and the fault simulation
@@ -145,7 +145,7 @@ molecule-all: tools-molecule ## Run all Molecule scenarios in sequence
 vm-test: ## Create the lab on a stock Debian in QEMU, or also deploy the cluster: make vm-test DEBIAN=13 FORM=full
 	@$(stage) "VM test" scripts/vm-test "$(DEBIAN)" "$(FORM)"
 
-integration_tools := tools-browser-faketime-haproxy-prometheus-connectors
+integration_tools := tools-browser-faketime-haproxy-prometheus-connectors-docs
 # Runs the integration tests that the argument selects. Tests with short leases mostly wait, so more of them run at once.
 define integration_tests
 @$(stage) "Spark 3.5" scripts/spark-homes --download 3.5
@@ -215,6 +215,12 @@ FUZZ ?= 1000000
 .PHONY: fuzz
 fuzz: tools-check ## Fuzz the parsers of Spark's RPC protocol: make fuzz FUZZ=20000 SEED=1
 	@$(stage) "Fuzzing-" python tests/fuzz/fuzz_rpc.py --inputs $(FUZZ) $(if $(SEED),--seed $(SEED))
+
+# --- manual ----------------------------------------------------------------------------------------------------------
+
+.PHONY: docs
+docs: tools-docs ## Build the manual as a site with search in .cache/site; fail if a link is broken
+	@$(stage) "Manual-" python scripts/docs
 
 # --- release ---------------------------------------------------------------------------------------------------------
 
