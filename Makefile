@@ -8,7 +8,7 @@ MAKEFLAGS += --no-print-directory
 INVENTORY ?= inventory/lab
 SCENARIO ?= default
 # The commit from which `make release-check` upgrades a cluster.
-export PREVIOUS_RELEASE ?= 942338c5
+export PREVIOUS_RELEASE ?= a2656603
 bin := .venv/bin
 play := $(bin)/ansible-playbook -i $(INVENTORY)
 stage := scripts/stage
@@ -125,6 +125,10 @@ simulations: tools-check ## Run the simulations with more and other seeds: make 
 plays: tools-check-haproxy ## Test playbooks and modules with Ansible on this machine
 	@$(stage) "Playbook tests" pytest -q -n 3 $(slowest) tests/plays
 
+.PHONY: plays-newest
+plays-newest: tools-check-haproxy ## Run the playbook tests with the newest supported ansible-core (needs micromamba)
+	@$(stage) "Playbook tests on the newest ansible-core-" scripts/newest-ansible pytest -q -n 3 $(slowest) tests/plays
+
 .PHONY: plays-ci
 plays-ci: tools-check-haproxy
 	@$(stage) "Playbook tests" pytest -q -n 3 $(slowest) -m "not slow" tests/plays
@@ -189,6 +193,10 @@ connectors: tools-check-java-connectors ## Test S3, Iceberg, Delta Lake, Kafka a
 .PHONY: dead-host
 dead-host: tools-check ## Test the recipes for streams and scheduled jobs on a new secure lab that loses a host for good (needs root)
 	@$(stage) "Dead host-" pytest -v -s tests/dead_host
+
+.PHONY: upgrade-example
+upgrade-example: tools-check ## Upgrade the example inventory of PREVIOUS_RELEASE on a new lab while jobs run (needs root)
+	@$(stage) "Upgrade of the example-" pytest -v -s -x tests/upgrade
 
 .PHONY: keycloak
 keycloak: downloads tools-check-haproxy ## Test single sign-on with Keycloak on a new lab host (needs root, Maven and oauth2-proxy)

@@ -1,7 +1,7 @@
 ---
-# Restart all services without an outage. ZooKeeper servers and masters restart one at a time: stopped and unhealthy members first, the
-# leader last. Workers restart in batches of service_batch_size. With Apache's daemons this fails while the leader lists active drivers,
-# unless you add -e accept_driver_loss=true.
+# Restart all services in a rolling restart, which ends the sessions of Spark Connect. ZooKeeper servers and masters restart one at a time:
+# stopped and unhealthy members first, the leader last. Workers restart in batches of service_batch_size. With Apache's daemons this fails
+# while the leader lists active drivers, unless you add -e accept_driver_loss=true.
 
 - name: Lock the cluster
   hosts: "{{ lookup('spark_ha.standalone.required_hosts') }}"

@@ -144,3 +144,8 @@ def test_the_rest_reference_lists_every_route_and_whether_submitters_may_use_it(
     assert sorted(rows) == sorted(
         (*route, "yes" if route in submitters.REST or route[1] in access.REST_HEALTH else "no") for route in routes
     )
+
+
+def test_the_readme_shows_a_submission_of_the_tutorial_with_its_output() -> None:
+    (example,) = re.findall(r"(?s)```sh\nsparkd submit.*?```text.*?```", (ROOT / "README.md").read_text())
+    assert example in (ROOT / "docs/tutorial.md").read_text()
