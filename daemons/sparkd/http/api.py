@@ -20,7 +20,6 @@ from __future__ import annotations
 import dataclasses
 import functools
 from collections.abc import AsyncIterator, Callable, Mapping
-from typing import Any
 from urllib.parse import unquote
 
 import aiohttp
@@ -28,19 +27,18 @@ from aiohttp import web
 
 from .. import audit
 from ..config.files import FileProblem
-from ..core import codec, job_options
 from ..core import uploads as upload_rules
 from ..core.cluster import Cluster
 from ..core.effects import Answer
-from ..core.resources import asked_by
 from ..core.states import ApplicationState, MasterStatus
-from ..core.values import DriverDescription, Json, Upload
+from ..core.values import Json
 from ..core.visibility import visible
 from ..errors import NotAlive, NotDurable
 from ..uploads.store import directory_of
 from ..util.clock import wall_ms
 from ..util.http_headers import USER_HEADER
 from . import log_relay, scope, views
+from .descriptions import BadDescription, parse_description
 from .file_relay import FileRelay
 from .interfaces import MasterInterface, once_stored
 from .json_body import Chunks, JsonBody
@@ -56,88 +54,7 @@ from .uploads import Uploads
 
 PREFIX = "/sparkd/v1"
 REQUEST_ID_LIMIT = 128  # characters
-CORES_LIMIT = 1_000_000
-MEMORY_LIMIT_MB = 1 << 31
 GATE = web.AppKey("gate", Authenticator)
-
-_TEXTS = ("name", "resource", "main_class")
-_LISTS = ("argv", "arguments", "java_options", "class_path", "library_path", "outputs")
-_MAPS = ("environment", "properties")
-_KNOWN = frozenset((*_TEXTS, *_LISTS, *_MAPS, "kind", "cores", "memory_mb", "supervise", "uploads", *job_options.TYPES))
-
-
-class BadDescription(ValueError):
-    """A driver description is invalid. The message names the field but not its value, which may be a secret."""
-
-
-def parse_description(body: Json) -> DriverDescription:
-    """Validate a JSON driver description and return it as a DriverDescription. Raises BadDescription."""
-    if not isinstance(body, dict):
-        raise BadDescription("description: must be a JSON object")
-    unknown = sorted(set(body) - _KNOWN)
-    if unknown:
-        raise BadDescription(f"description.{unknown[0][:64]}: unknown field; valid fields: {', '.join(sorted(_KNOWN))}")
-    kind = body.get("kind")
-    if kind not in ("command", "jvm", "python"):
-        raise BadDescription("description.kind: must be command, jvm or python")
-    values: dict[str, Any] = {"kind": kind, "sent_fields": tuple(name for name in ("cores", "memory_mb") if name in body)}
-    for name in _TEXTS:
-        values[name] = _text(body.get(name, ""), name)
-    for name in _LISTS:
-        items = body.get(name, [])
-        if not isinstance(items, list):
-            raise BadDescription(f"description.{name}: must be a list of strings")
-        values[name] = tuple(_text(item, f"{name}[{index}]") for index, item in enumerate(items))
-    for name in _MAPS:
-        items = body.get(name, {})
-        if not isinstance(items, dict):
-            raise BadDescription(f"description.{name}: must be a map of strings")
-        values[name] = {_text(key, f"{name}: a key"): _text(item, f"{name}: a value") for key, item in items.items()}
-    if any(not key or "=" in key for key in values["environment"]):
-        raise BadDescription("description.environment: variable names must not be empty or contain '='")
-    values["cores"] = _number(body.get("cores", 1), "cores", CORES_LIMIT)
-    values["memory_mb"] = _number(body.get("memory_mb", 1024), "memory_mb", MEMORY_LIMIT_MB)
-    values["supervise"] = body.get("supervise", False)
-    if not isinstance(values["supervise"], bool):
-        raise BadDescription("description.supervise: must be true or false")
-    if kind == "command" and not values["argv"]:
-        raise BadDescription("description.argv: required when kind is command")
-    if kind == "jvm" and not values["main_class"]:
-        raise BadDescription("description.main_class: required when kind is jvm")
-    if kind == "python" and not values["resource"]:
-        raise BadDescription("description.resource: required when kind is python")
-    try:
-        values["uploads"] = codec.decode(tuple[Upload, ...], body.get("uploads", []))
-    except codec.CodecError as error:
-        raise BadDescription(f"description.uploads: {error}") from None
-    if why := upload_rules.problem(values["uploads"]):
-        raise BadDescription(f"description.uploads: {why}")
-    try:
-        values["resource_amounts"] = asked_by(values["properties"])
-    except ValueError as error:
-        raise BadDescription(f"description.properties: {error}") from None
-    for name, expected in job_options.TYPES.items():
-        try:
-            values |= {} if body.get(name) is None else {name: codec.decode(expected, body[name])}
-        except codec.CodecError as error:
-            raise BadDescription(f"description.{name}: {error}") from None
-    if why := job_options.problem(description := DriverDescription(**values)):
-        raise BadDescription(f"description: {why}")
-    return description
-
-
-def _text(value: Json, name: str) -> str:
-    if not isinstance(value, str):
-        raise BadDescription(f"description.{name}: must be a string")
-    if "\0" in value:
-        raise BadDescription(f"description.{name}: must not contain a NUL byte")
-    return value
-
-
-def _number(value: Json, name: str, limit: int) -> int:
-    if type(value) is not int or not 1 <= value <= limit:
-        raise BadDescription(f"description.{name}: must be an integer from 1 to {limit}")
-    return value
 
 
 def not_alive(refusal: NotAlive, daemon: MasterInterface) -> web.Response:

@@ -1,0 +1,124 @@
+"""Parses and validates the driver description in a submission to sparkd's JSON API."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, TypeVar
+
+from ..core import codec, job_options
+from ..core import uploads as upload_rules
+from ..core.resources import asked_by
+from ..core.values import DriverDescription, Json, Upload
+
+T = TypeVar("T")
+
+CORES_LIMIT = 1_000_000
+MEMORY_LIMIT_MB = 1 << 31
+
+_TEXTS = ("name", "resource", "main_class")
+_LISTS = ("argv", "arguments", "java_options", "class_path", "library_path", "outputs")
+_MAPS = ("environment", "properties")
+_KNOWN = frozenset((*_TEXTS, *_LISTS, *_MAPS, "kind", "cores", "memory_mb", "supervise", "uploads", *job_options.TYPES))
+#: For each kind of driver, the field that names the program.
+_PROGRAM_FIELDS = {"command": "argv", "jvm": "main_class", "python": "resource"}
+
+
+class BadDescription(ValueError):
+    """A driver description is invalid. The message names the field but not its value, which may be a secret."""
+
+
+def parse_description(body: Json) -> DriverDescription:
+    """Validate a JSON driver description and return it as a DriverDescription. Raises BadDescription."""
+    if not isinstance(body, dict):
+        raise BadDescription("description: must be a JSON object")
+    unknown = sorted(set(body) - _KNOWN)
+    if unknown:
+        raise BadDescription(f"description.{unknown[0][:64]}: unknown field; valid fields: {', '.join(sorted(_KNOWN))}")
+    kind = body.get("kind")
+    if not isinstance(kind, str) or kind not in _PROGRAM_FIELDS:
+        raise BadDescription("description.kind: must be command, jvm or python")
+    fields = _parse_basic_fields(body)
+    if not fields[_PROGRAM_FIELDS[kind]]:
+        raise BadDescription(f"description.{_PROGRAM_FIELDS[kind]}: required when kind is {kind}")
+    description = DriverDescription(
+        **fields,
+        sent_fields=tuple(name for name in ("cores", "memory_mb") if name in body),
+        uploads=_parse_uploads(body.get("uploads", [])),
+        resource_amounts=_parse_resource_amounts(fields["properties"]),
+        **_parse_job_options(body),
+    )
+    problem = job_options.problem(description)
+    if problem:
+        raise BadDescription(f"description: {problem}")
+    return description
+
+
+def _parse_basic_fields(body: Mapping[str, Json]) -> dict[str, Any]:
+    """Return the fields for the driver's program, configuration and size, with their defaults."""
+    fields: dict[str, Any] = {"kind": body["kind"]}
+    for name in _TEXTS:
+        fields[name] = _parse_text(body.get(name, ""), name)
+    for name in _LISTS:
+        fields[name] = _parse_list(body.get(name, []), name)
+    for name in _MAPS:
+        fields[name] = _parse_map(body.get(name, {}), name)
+    if any(not key or "=" in key for key in fields["environment"]):
+        raise BadDescription("description.environment: variable names must not be empty or contain '='")
+    fields["cores"] = _parse_number(body.get("cores", 1), "cores", CORES_LIMIT)
+    fields["memory_mb"] = _parse_number(body.get("memory_mb", 1024), "memory_mb", MEMORY_LIMIT_MB)
+    fields["supervise"] = body.get("supervise", False)
+    if not isinstance(fields["supervise"], bool):
+        raise BadDescription("description.supervise: must be true or false")
+    return fields
+
+
+def _parse_uploads(value: Json) -> tuple[Upload, ...]:
+    uploads = _decode(tuple[Upload, ...], value, "uploads")
+    problem = upload_rules.problem(uploads)
+    if problem:
+        raise BadDescription(f"description.uploads: {problem}")
+    return uploads
+
+
+def _parse_resource_amounts(properties: Mapping[str, str]) -> Mapping[str, int]:
+    try:
+        return asked_by(properties)
+    except ValueError as error:
+        raise BadDescription(f"description.properties: {error}") from None
+
+
+def _parse_job_options(body: Mapping[str, Json]) -> dict[str, Any]:
+    return {name: _decode(expected, body[name], name) for name, expected in job_options.TYPES.items() if body.get(name) is not None}
+
+
+def _decode(expected: type[T], value: Json, name: str) -> T:
+    try:
+        return codec.decode(expected, value)
+    except codec.CodecError as error:
+        raise BadDescription(f"description.{name}: {error}") from None
+
+
+def _parse_list(value: Json, name: str) -> tuple[str, ...]:
+    if not isinstance(value, list):
+        raise BadDescription(f"description.{name}: must be a list of strings")
+    return tuple(_parse_text(item, f"{name}[{index}]") for index, item in enumerate(value))
+
+
+def _parse_map(value: Json, name: str) -> dict[str, str]:
+    if not isinstance(value, dict):
+        raise BadDescription(f"description.{name}: must be a map of strings")
+    return {_parse_text(key, f"{name}: a key"): _parse_text(item, f"{name}: a value") for key, item in value.items()}
+
+
+def _parse_text(value: Json, name: str) -> str:
+    if not isinstance(value, str):
+        raise BadDescription(f"description.{name}: must be a string")
+    if "\0" in value:
+        raise BadDescription(f"description.{name}: must not contain a NUL byte")
+    return value
+
+
+def _parse_number(value: Json, name: str, limit: int) -> int:
+    if type(value) is not int or not 1 <= value <= limit:
+        raise BadDescription(f"description.{name}: must be an integer from 1 to {limit}")
+    return value
