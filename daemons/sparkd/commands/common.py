@@ -9,7 +9,7 @@ import os
 import sys
 import time
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any, NoReturn, TextIO
+from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, TextIO
 
 if TYPE_CHECKING:
     from ..client.rest import Client
@@ -42,6 +42,15 @@ def parser(name: str, about: str, epilog: str = "") -> Parser:
     return Parser(
         prog=f"sparkd {name}", description=about, epilog=epilog, formatter_class=argparse.RawDescriptionHelpFormatter, allow_abbrev=False
     )
+
+
+class ConnectionOptions(NamedTuple):
+    """The values of the connection options that `add_client` declares."""
+
+    masters: str
+    token_file: str
+    ca_file: str
+    patience: float
 
 
 def add_client(options: argparse.ArgumentParser, json_output: bool = True) -> None:
@@ -98,7 +107,7 @@ def count(least: int, most: int = 1_000_000) -> Any:
     return parse
 
 
-def create_client(args: argparse.Namespace) -> Client:
+def create_client(args: argparse.Namespace | ConnectionOptions) -> Client:
     """Create a REST client from the connection options. Raises UsageError."""
     from ..client.rest import ClientError, connect
 

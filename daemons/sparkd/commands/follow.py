@@ -36,6 +36,10 @@ def _report_unbuffered(text: str) -> None:
         os.write(2, f"{plain(text)}\n".encode())
 
 
+def _is_unknown_driver(error: BaseException) -> bool:
+    return isinstance(error, Refused) and error.status == 404
+
+
 def _left_running(driver_id: str) -> None:
     report(f"{driver_id} was not killed and may still be running. Use `sparkd logs -f {driver_id}` or `sparkd kill {driver_id}`.")
 
@@ -62,7 +66,7 @@ def wait(client: Client, driver_id: str) -> dict[str, Any]:
         with handling(terminate, *([] if signal.getsignal(signal.SIGTERM) == signal.SIG_IGN else [signal.SIGTERM])):
             return wait_until_ended(client, driver_id, lambda state: report(f"{driver_id} {state}"))
     except (_Abandoned, KeyboardInterrupt, ClientError) as error:
-        if not (isinstance(error, Refused) and error.status == 404):
+        if not _is_unknown_driver(error):
             _left_running(driver_id)
         if isinstance(error, _Abandoned):
             signal.raise_signal(signal.SIGTERM)
@@ -82,11 +86,17 @@ class _Cancellation:
     def __init__(self, client: Client, grace_s: float = 0.0) -> None:
         self.number = 0  # The first signal, or 0.
         self.accepted = False  # Whether the leader has stored the kill request.
-        self._client, self._grace_s = client, grace_s
+        self._client = client
+        self._grace_s = grace_s
         self._signalled_s = 0.0
         self._deadline_s = float("inf")
         self._wakeup = threading.Lock()  # Unlike Event.set, releasing a lock is safe in a signal handler.
         self._wakeup.acquire()
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code that shells use for a command that the signal has terminated."""
+        return 128 + self.number
 
     def on_signal(self, number: int, _frame: Any) -> None:
         if not self.number:
@@ -139,8 +149,10 @@ def follow(
     because it may identify an existing driver that must be killed.
     on_end: called with the driver's final status, unless a signal has killed the driver.
     """
-    client, cancellation = new_client(), _Cancellation(new_client(), float(str(description.get("grace_s") or 0)))
-    driver_id, row = "", None
+    client = new_client()
+    cancellation = _Cancellation(new_client(), float(str(description.get("grace_s") or 0)))
+    driver_id = ""
+    row = None
     try:
         with handling(cancellation.on_signal, signal.SIGINT, signal.SIGTERM), contextlib.suppress(_Abandoned):
             driver_id = client.submit(description, request_id, on_existing, lambda: unused_id and bool(cancellation.number), uploads)
@@ -148,30 +160,41 @@ def follow(
             row = _stream(client, driver_id, cancellation)
     except Cancelled:
         report("sparkd submit: The submission was cancelled, and no driver was created.")
-        return 128 + cancellation.number
+        return cancellation.exit_code
     except (ClientError, OSError) as error:
-        if driver_id and not cancellation.accepted and not (isinstance(error, Refused) and error.status == 404):
+        if driver_id and not cancellation.accepted and not _is_unknown_driver(error):
             _left_running(driver_id)
         interrupted_without_leader = cancellation.number and not driver_id and not isinstance(error, Refused)
         if not interrupted_without_leader:
             raise
         report(f"sparkd submit: {error}")
-    if row is not None:
-        if row["state"] != "FINISHED" and row.get("message"):
-            report(f"{driver_id}: {row['message']}")
-        if row.get("unconfirmed_attempts"):
-            report(f"sparkd submit: warning: {row['warning']}")
-        if row["state"] != "KILLED" or not cancellation.number:
-            if on_end:
-                on_end(client, row)
-            return exit_code(row)
-    elif not driver_id:
+    if row is None:
+        _report_abandoned(driver_id, request_id, cancellation.accepted)
+        return cancellation.exit_code
+    _report_problems(driver_id, row)
+    if row["state"] == "KILLED" and cancellation.number:
+        return cancellation.exit_code
+    if on_end:
+        on_end(client, row)
+    return exit_code(row)
+
+
+def _report_problems(driver_id: str, row: Mapping[str, Any]) -> None:
+    """Report why a terminated driver did not succeed, and whether an attempt may still be running."""
+    if row["state"] != "FINISHED" and row.get("message"):
+        report(f"{driver_id}: {row['message']}")
+    if row.get("unconfirmed_attempts"):
+        report(f"sparkd submit: warning: {row['warning']}")
+
+
+def _report_abandoned(driver_id: str, request_id: str, kill_accepted: bool) -> None:
+    """Report what may still be running when the command stops waiting. `driver_id` is "" if the submission got no response."""
+    if not driver_id:
         report(f"The submission was interrupted. If a driver with request id {request_id} exists, it was not killed. Check `sparkd list`.")
-    elif cancellation.accepted:
+    elif kill_accepted:
         report(f"{driver_id} has not terminated yet. The leader has stored the kill request.")
     else:
         _left_running(driver_id)
-    return 128 + cancellation.number
 
 
 def _stream(client: Client, driver_id: str, cancellation: _Cancellation) -> dict[str, Any]:

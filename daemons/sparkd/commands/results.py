@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import argparse
 import contextlib
 import os
 import re
@@ -14,51 +13,40 @@ from typing import Any
 from ..client.rest import RELAY_TIMEOUT_S, Client, ClientError
 from ..client.submit_defaults import ClusterDefaults
 from .common import Failure, UsageError, create_client, plain, report
+from .submit_options import SubmitOptions
 
 #: Python, Java, pandas and shells report a missing directory with these words.
 _MISSING_PATH = re.compile("No such file|NoSuchFile|non-?existent|does not exist")
 
 
-def add_options(options: argparse.ArgumentParser) -> None:
-    """Add --output and --overwrite."""
-    group = options.add_argument_group("results")
-    group.add_argument(
-        "--output",
-        action="append",
-        default=[],
-        metavar="PATH",
-        help="fetch this file or directory of the project after the job has succeeded, instead of uploading it; Spark then runs on one "
-        "host, sized by --cores and --memory; can be repeated, and needs --follow or --wait",
-    )
-    group.add_argument("--overwrite", action="store_true", help="replace an --output that has files; all its old files are deleted")
-
-
 class Results:
     """Delivers the results of one submission. `targets` maps the names in --output to local paths."""
 
-    def __init__(self, args: argparse.Namespace) -> None:
+    def __init__(self, options: SubmitOptions) -> None:
         """Validate the options before anything is uploaded. Raises UsageError, ClientError."""
-        self._args, self._expects_executors = args, False
+        self._options = options
+        self._expects_executors = False
         self.targets: dict[str, Path] = {}
-        if not args.output:
-            if args.overwrite:
+        if not options.output:
+            if options.overwrite:
                 raise UsageError("--overwrite requires --output")
             return
         from .fetch import targets_of
 
-        if not (args.follow or args.wait or args.dry_run):
+        if not (options.follow or options.wait or options.dry_run):
             raise UsageError("--output requires --follow or --wait, because the command fetches the files when the job has ended")
-        self.targets = targets_of(args.output, args.working_dir, args.overwrite, "--output")
-        program = args.py or args.jar
+        self.targets = targets_of(options.output, options.directory, options.overwrite, "--output")
+        program = options.py or options.jar
         for name, target in self.targets.items():
-            if program and any(Path(base, program).resolve().is_relative_to(target) for base in (args.working_dir, "")):
+            if program and any(Path(base, program).resolve().is_relative_to(target) for base in (options.directory, "")):
                 raise UsageError(f"--output {name} contains the program {program}; write the results to a directory of their own")
-        if older := create_client(args).call("GET", "/uploads").get("without_fetch", ["the leader"]):
+        if older := create_client(options.connection).call("GET", "/uploads").get("without_fetch", ["the leader"]):
             raise Failure(f"--output needs a newer sparkd on {', '.join(older[:5])}. Complete the upgrade of the cluster.")
 
     def apply(self, described: dict[str, Any], cluster: ClusterDefaults) -> dict[str, Any]:
         """Return the description to submit. Output in the job's directory needs all tasks on the driver's host. Raises UsageError."""
-        properties, spark = described["properties"], described["kind"] != "command"
+        properties = described["properties"]
+        spark = described["kind"] != "command"
         self._expects_executors = spark and not self.targets and not properties.get("spark.master", "").startswith("local")
         if self.targets:  # A worker that needs disk space keeps these paths longest.
             described = {**described, "outputs": list(self.targets)}
@@ -77,29 +65,38 @@ class Results:
     def deliver(self, client: Client, row: Mapping[str, Any]) -> None:
         """Fetch the output of a terminated driver if it has succeeded, and report what it leaves on its worker. Raises Failure."""
         succeeded = row["state"] == "FINISHED"
-        if self._args.follow and succeeded and self._expects_executors and row.get("applications") == []:
+        if self._options.follow:
+            self._report_notes(client, row)
+        if self.targets and not succeeded:
+            hint = self._missing_directory_hint(client, row["id"]) if row["state"] == "FAILED" else ""
+            report(f"sparkd submit: The job did not succeed, so {', '.join(self.targets)} was not fetched.{hint}")
+        elif self.targets:
+            self._fetch_output(client, row["id"])
+
+    def _report_notes(self, client: Client, row: Mapping[str, Any]) -> None:
+        """Report unused executors, and the files that the driver has changed or created."""
+        succeeded = row["state"] == "FINISHED"
+        if succeeded and self._expects_executors and row.get("applications") == []:
             report(
                 "sparkd submit: note: The program used no executors. If it sets a local master, as in .master('local[*]'), "
                 "remove that setting to use the cluster's other hosts. To stay on one host, also submit it with "
                 "--conf 'spark.master=local[N]', so that no executor is reserved and uploads are unpacked only once."
             )
-        if self._args.follow and row["state"] in ("FINISHED", "FAILED") and (succeeded or not row.get("unconfirmed_attempts")):
+        if row["state"] in ("FINISHED", "FAILED") and (succeeded or not row.get("unconfirmed_attempts")):
             with contextlib.suppress(ClientError):  # These messages are optional, and older daemons cannot provide them.
                 self._report_files(client, row["id"], self.targets if succeeded else ())
-        if self.targets and not succeeded:
-            hint = self._missing_directory_hint(client, row["id"]) if row["state"] == "FAILED" else ""
-            report(f"sparkd submit: The job did not succeed, so {', '.join(self.targets)} was not fetched.{hint}")
-        elif self.targets:
-            from .fetch import download
 
-            try:
-                download("submit", client, row["id"], self.targets, self._args.overwrite)
-            except (ClientError, OSError) as error:
-                command = self._fetch_command(row["id"], self.targets, self._args.working_dir, self._args.overwrite)
-                advice = f"To try again, run: {command}"
-                if getattr(error, "status", 0) == 404:
-                    advice = f"Make the program write to that relative path. `sparkd fetch {row['id']}` lists the paths that it wrote."
-                raise Failure(plain(f"The job succeeded, but no output was fetched. {str(error).rstrip('.')}. {advice}")) from error
+    def _fetch_output(self, client: Client, driver_id: str) -> None:
+        from .fetch import download
+
+        try:
+            download("submit", client, driver_id, self.targets, self._options.overwrite)
+        except (ClientError, OSError) as error:
+            command = self._fetch_command(driver_id, self.targets, self._options.directory, self._options.overwrite)
+            advice = f"To try again, run: {command}"
+            if getattr(error, "status", 0) == 404:
+                advice = f"Make the program write to that relative path. `sparkd fetch {driver_id}` lists the paths that it wrote."
+            raise Failure(plain(f"The job succeeded, but no output was fetched. {str(error).rstrip('.')}. {advice}")) from error
 
     def _missing_directory_hint(self, client: Client, driver_id: str) -> str:
         """Return a remedy if the driver's stderr names an output directory that exists only on the client, or else ""."""
@@ -120,9 +117,10 @@ class Results:
         return ""
 
     def _fetch_command(self, driver_id: str, names: Iterable[str], directory: str, overwrite: bool = False) -> str:
-        args, names = self._args, [f"./{name}" if name.startswith("-") else name for name in names]
+        connection = self._options.connection
+        names = [f"./{name}" if name.startswith("-") else name for name in names]
         given = {"--to": "" if os.path.normpath(directory) == "." else directory}
-        given |= {"--masters": args.masters, "--token-file": args.token_file, "--ca-file": args.ca_file}
+        given |= {"--masters": connection.masters, "--token-file": connection.token_file, "--ca-file": connection.ca_file}
         options = [str(word) for option in given.items() if option[1] for word in option]
         return shlex.join(["sparkd", "fetch", driver_id, *names, *options, *(["--overwrite"] if overwrite else [])])
 
@@ -136,7 +134,7 @@ class Results:
             report(f"sparkd submit: warning: The driver changed or deleted uploaded files: {', '.join(found['changed'])}. {effect}")
         if new := [name for name in found["new"] if not any(Path(name).is_relative_to(other) for other in fetched)]:
             listed = ", ".join(new) + (", ..." if found["more"] else "")
-            directory = self._args.working_dir if self._can_fetch_in_place(new) else f"results-{driver_id}"
+            directory = self._options.directory if self._can_fetch_in_place(new) else f"results-{driver_id}"
             command = self._fetch_command(driver_id, new, directory)
             report(f"sparkd submit: The job left new files on its worker: {listed}. To get them, run: {command}")
 
@@ -145,7 +143,7 @@ class Results:
         from .fetch import targets_of
 
         try:
-            targets_of(names, self._args.working_dir, overwrite=False)
+            targets_of(names, self._options.directory, overwrite=False)
         except (UsageError, OSError):
             return False
         return not any(Path(output).is_relative_to(name) for output in self.targets for name in names)

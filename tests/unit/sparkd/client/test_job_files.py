@@ -1,6 +1,5 @@
 """The archive of a job's files, from the worker's script to the client's target."""
 
-import argparse
 import io
 import json
 import os
@@ -12,6 +11,7 @@ import pytest
 
 from sparkd.client import ClientError, fetching, logs
 from sparkd.client.projects.files import project_files
+from sparkd.commands import submit_parser
 from sparkd.commands.common import UsageError
 from sparkd.commands.fetch import targets_of
 from sparkd.commands.results import Results
@@ -149,7 +149,7 @@ def test_a_placeholder_creates_the_output_directory_and_survives_the_fetch(job, 
 )
 def test_a_placeholder_is_suggested_only_if_the_job_missed_its_output_directory(tmp_path, monkeypatch, capsys, stderr, has_hint):
     monkeypatch.setattr(logs, "read", lambda *_: logs.Chunk(1, 1, "FAILED", True, stderr))
-    results = Results(argparse.Namespace(output=[], overwrite=False, follow=False))
+    results = Results(submit_parser.parse([]))
     results.targets = {"out": tmp_path}
     results.deliver(None, {"id": "driver", "state": "FAILED"})
     assert ("out/.gitkeep" in capsys.readouterr().err) == has_hint

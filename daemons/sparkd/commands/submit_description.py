@@ -1,0 +1,130 @@
+"""Builds the driver description that `sparkd submit` sends to the leader. http/descriptions.py parses it there."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+from ..client import submit_defaults
+from ..client.submit_defaults import Properties
+from ..config.values import memory_mb
+from ..core.scheduling.queues import QUEUE_PROPERTY
+from ..shared.secret_keys import public_url
+from . import env_files
+from .common import UsageError, report
+from .submit_files import JobFiles, resolve_path
+from .submit_options import FILE_OPTIONS, SubmitOptions
+
+
+def warn(text: str) -> None:
+    """Print a warning about the submission."""
+    report(f"sparkd submit: warning: {text}")
+
+
+def describe_driver(options: SubmitOptions, properties: Properties, files: JobFiles) -> dict[str, object]:
+    """Return the description to submit. Raises UsageError, ConfigError, ClientError.
+
+    The options override this host's `properties` in place, and the files that they name are added to `files`.
+    """
+    properties.override(dict(map(_parse_conf, options.conf)), "--conf")
+    environment = _read_environment(options, properties)
+    resource = files.add_program()
+    _apply_property_options(options, properties)
+    description: dict[str, object] = {
+        "kind": options.kind,
+        "name": _choose_name(options, resource),
+        "environment": environment,
+        "properties": properties.values,
+        "cores": options.cores or 1,
+        "memory_mb": 1024 if options.memory is None else memory_mb(options.memory),
+        "supervise": options.supervise,
+        **options.job_fields,
+    }
+    if options.kind == "command":
+        description["argv"] = options.driver_arguments
+    else:
+        description |= _describe_spark_program(options, properties, files, resource)
+    files.add_requirements()
+    return description
+
+
+def _describe_spark_program(options: SubmitOptions, properties: Properties, files: JobFiles, resource: str) -> dict[str, object]:
+    """Return the fields of a jar or a Python program, whose name and size can also come from Spark properties."""
+    _apply_driver_options(options, properties)
+    _warn_if_no_executor_fits(properties)
+    file_lists = {}
+    for option, value in options.property_options.items():
+        if option in FILE_OPTIONS and value:
+            file_lists[option.key] = files.add_list(value)
+    properties.values |= file_lists
+    jar = resource if options.jar else ""
+    fields = submit_defaults.driver_fields(properties, jar, _choose_name(options, resource), options.supervise, warn, resolved=file_lists)
+    return {**fields, "resource": resource, "main_class": options.class_name, "arguments": options.driver_arguments}
+
+
+def _choose_name(options: SubmitOptions, resource: str) -> str:
+    name = options.name or options.module or options.class_name
+    if name:
+        return name
+    if options.py:
+        return Path(public_url(resource) if "://" in resource else resource).name
+    return Path(options.arguments[0]).name
+
+
+def _apply_property_options(options: SubmitOptions, properties: Properties) -> None:
+    if options.queue:
+        properties.override({QUEUE_PROPERTY: options.queue}, "--queue")
+    for option, value in options.property_options.items():
+        if options.kind == "command":
+            raise UsageError(f"{option.flag} requires --jar or --py; a command does not read Spark properties")
+        properties.override({option.key: value}, option.flag)
+
+
+def _apply_driver_options(options: SubmitOptions, properties: Properties) -> None:
+    for flag, key, value in (
+        ("--name", "spark.app.name", options.name),
+        ("--cores", "spark.driver.cores", options.cores),
+        ("--memory", "spark.driver.memory", options.memory),
+    ):
+        if value:
+            properties.override({key: str(value)}, flag)
+
+
+def _read_environment(options: SubmitOptions, properties: Properties) -> dict[str, str]:
+    """Return the driver's variables. The variables of --env-file are also set for the executors."""
+    variables = dict(map(_parse_env, options.env))
+    paths = [resolve_path(options.directory, path) for path in options.env_file]
+    return env_files.apply(paths, variables, properties)
+
+
+def _parse_conf(text: str) -> tuple[str, str]:
+    name, equals, value = text.partition("=")
+    if not name or not equals:
+        raise UsageError(f"--conf {name}: expected NAME=VALUE")
+    return name, value
+
+
+def _parse_env(text: str) -> tuple[str, str]:
+    name, equals, value = text.partition("=")
+    if not name:
+        raise UsageError("--env : expected NAME=VALUE")
+    if equals:
+        return name, value
+    if name not in os.environ:
+        raise UsageError(f"--env {name}: the variable is not set in this shell; pass {name}=VALUE")
+    return name, os.environ[name]
+
+
+def _warn_if_no_executor_fits(properties: Properties) -> None:
+    """Warn if the core limit is below the size of one executor. This is not an error, because the program can change both values."""
+    size_key, limit_key = "spark.executor.cores", "spark.cores.max"
+    try:
+        size, limit = int(properties.values[size_key]), int(properties.values[limit_key])
+    except (KeyError, ValueError):
+        return
+    if 0 < limit < size:
+        warn(
+            f"{size_key}={size} (from {properties.sources[size_key]}) exceeds {limit_key}={limit} (from {properties.sources[limit_key]}),"
+            f" so no executor can start with that size. Lower {size_key} or raise {limit_key}."
+            " A cluster with spark_auto_size shrinks the executor instead."
+        )

@@ -1,0 +1,33 @@
+"""The parser of `sparkd submit` and SubmitOptions declare the same options."""
+
+import pytest
+
+from sparkd.client.submit_defaults import Properties
+from sparkd.commands import submit_parser
+from sparkd.commands.submit_description import describe_driver
+from sparkd.commands.submit_files import JobFiles
+from sparkd.commands.submit_options import PROPERTY_OPTIONS
+
+
+def describe(*argv):
+    options = submit_parser.parse(["--py", "file:/job.py", *argv])
+    return describe_driver(options, Properties(), JobFiles(options, None, ()))
+
+
+@pytest.mark.parametrize("option", PROPERTY_OPTIONS, ids=lambda option: option.flag)
+def test_a_property_option_overrides_conf(option):
+    value = {"MEMORY": "2g", "CORES": "2"}.get(option.metavar, "file:/value")
+    assert describe(option.flag, value, "--conf", f"{option.key}=1")["properties"][option.key] == value
+
+
+def test_a_job_option_is_sent_only_if_it_is_set():
+    assert submit_parser.parse([]).job_fields == {}
+    assert describe("--retries", "0")["retries"] == 0
+
+
+def test_an_option_without_a_field_fails(monkeypatch):
+    parser = submit_parser.create_parser()
+    parser.add_argument("--undeclared")
+    monkeypatch.setattr(submit_parser, "create_parser", lambda: parser)
+    with pytest.raises(TypeError, match="undeclared"):
+        submit_parser.parse([])
