@@ -17,7 +17,7 @@ import logging
 import ssl
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
@@ -75,6 +75,23 @@ class UpstreamResponse:
             return None
 
 
+@dataclass(slots=True)
+class _Failures:
+    """The failed attempts to forward one request."""
+
+    last_error: str = ""
+    standby_response: UpstreamResponse | None = None
+    tls: set[Address] = field(default_factory=set)  # The masters with a TLS error that a retry cannot fix.
+
+    def record_connection_error(self, address: Address, error: aiohttp.ClientConnectorError) -> None:
+        advice = tls_advice(error.__cause__ or error)
+        if advice:
+            self.tls.add(address)
+            self.last_error = f"{address[0]}:{address[1]}: {advice}"
+        else:
+            self.last_error = str(error)
+
+
 class Proxy:
     """Forwards requests to the leader among the REST addresses in `masters`, and adds `token` to each request."""
 
@@ -115,75 +132,89 @@ class Proxy:
             yield
 
     async def _handle(self, request: web.Request) -> web.Response:
-        # Reject requests from browsers, so that a web page cannot use this proxy's token. Browsers send the header Origin or
-        # Sec-Fetch-Site. spark-submit and curl send neither.
-        if request.headers.get("Origin") or request.headers.get("Sec-Fetch-Site", "none") not in ("none", "same-origin"):
-            return _error(403, "The proxy does not forward requests that come from a web page.")
-        # A page whose own name resolves to loopback (DNS rebinding) sends neither header with a GET request, but its name is in Host.
-        host = request.headers.get("Host", "localhost")
-        if is_loopback(request.get_extra_info("sockname", ("::1",))[0]) and not _is_local(host):
-            return _error(403, f"The proxy does not forward requests for the host {host[:100]!r}. Use 127.0.0.1 or localhost.")
+        rejection = _reject_web_page(request)
+        if rejection is not None:
+            return rejection
         try:
             body = await request.read()
         except web.HTTPRequestEntityTooLarge:
             return _error(413, f"Request body exceeds maximum size of {BODY_LIMIT} bytes.")
-        end = time.monotonic() + self.patience_s
-        last: UpstreamResponse | None = None
-        why = ""
-        pause = 0.05
-        tls_failures: dict[Address, str] = {}
+        return await self._send_to_leader(request, body)
+
+    async def _send_to_leader(self, request: web.Request, body: bytes) -> web.Response:
+        """Try the masters in rounds, until there is a response for the client or the timeout expires."""
+        deadline_s = time.monotonic() + self.patience_s
+        failures = _Failures()
+        pause_s = 0.05
         while True:
-            for address in list(dict.fromkeys([*([self._leader] if self._leader else []), *self.masters])):
-                try:
-                    if (
-                        not self.tls
-                        and self.token.header()
-                        and await asyncio.to_thread(requires_tls, self.routes.get(address, address), CONNECT_TIMEOUT_S, PROBE_TIMEOUT_S)
-                    ):
-                        return _error(400, f"{address[0]}:{address[1]}: {TLS_REQUIRED}")
-                except (OSError, http.client.HTTPException) as error:
-                    why = f"{address[0]}:{address[1]}: {error}"
-                    self._forget(address)
-                    continue
-                try:
-                    answer = await self._forward(address, request, body)
-                except aiohttp.ClientConnectorError as error:
-                    why = str(error)  # The request was never sent, so a retry is safe.
-                    if advice := tls_advice(error.__cause__ or error):
-                        why = tls_failures[address] = f"{address[0]}:{address[1]}: {advice}"
-                    self._forget(address)
-                    continue
-                except (aiohttp.ClientError, TimeoutError) as error:
-                    why = f"{address[0]}:{address[1]}: {error or type(error).__name__}"
-                    self._forget(address)
-                    if request.method in ("GET", "HEAD") or request.path.startswith(KILL_PATH):
-                        continue
-                    log.warning("event=broken method=%s master=%s:%d why=%r", request.method, *address, why)
-                    return _error(502, f"The master's response was lost, so the request may have taken effect: {why}")
-                if answer.not_leader:
-                    last = answer
-                    self._forget(address)
-                    self._leader = self._leader or answer.leader()
-                    continue
-                if answer.status < 500:
-                    self._leader = address
-                if answer.status in (401, 403) and (advice := self.token.clock_advice(answer.body.decode(errors="replace"))):
-                    return _error(answer.status, advice)
-                return web.Response(status=answer.status, headers=answer.headers, body=answer.body)
-            if time.monotonic() + pause > end or tls_failures.keys() >= set(self.masters):
+            known_leader = [self._leader] if self._leader else []
+            for address in dict.fromkeys([*known_leader, *self.masters]):
+                response = await self._try_master(address, request, body, failures)
+                if response is not None:
+                    return response
+            if time.monotonic() + pause_s > deadline_s or failures.tls.issuperset(self.masters):
                 break
-            await asyncio.sleep(pause)
+            await asyncio.sleep(pause_s)
             if request.transport is None:  # The client has disconnected, so a later leader must not receive its submission.
                 break
-            pause = min(0.5, pause * 1.5)
-        if last is not None and why:
-            log.warning("event=no_leader reached=standby unreachable=%r", why)
-        if last is not None and request.path.startswith(STATUS_PATH):
+            pause_s = min(0.5, pause_s * 1.5)
+        return self._respond_without_leader(request, failures)
+
+    async def _try_master(self, address: Address, request: web.Request, body: bytes, failures: _Failures) -> web.Response | None:
+        """Return the response for the client, or None if the request can safely be sent to another master."""
+        master = f"{address[0]}:{address[1]}"
+        try:
+            if await self._would_expose_token(address):
+                return _error(400, f"{master}: {TLS_REQUIRED}")
+        except (OSError, http.client.HTTPException) as error:
+            failures.last_error = f"{master}: {error}"
+            self._forget(address)
+            return None
+        try:
+            answer = await self._forward(address, request, body)
+        except aiohttp.ClientConnectorError as error:  # The request was never sent, so a retry is safe.
+            failures.record_connection_error(address, error)
+            self._forget(address)
+            return None
+        except (aiohttp.ClientError, TimeoutError) as error:
+            failures.last_error = f"{master}: {error or type(error).__name__}"
+            self._forget(address)
+            if _is_idempotent(request):
+                return None
+            log.warning("event=broken method=%s master=%s:%d why=%r", request.method, *address, failures.last_error)
+            return _error(502, f"The master's response was lost, so the request may have taken effect: {failures.last_error}")
+        if answer.not_leader:
+            failures.standby_response = answer
+            self._forget(address)
+            self._leader = self._leader or answer.leader()
+            return None
+        if answer.status < 500:
+            self._leader = address
+        return self._relay(answer)
+
+    async def _would_expose_token(self, address: Address) -> bool:
+        """Return whether the token would be sent unencrypted to a master that requires TLS. Raises OSError, HTTPException."""
+        if self.tls or not self.token.header():
+            return False
+        return await asyncio.to_thread(requires_tls, self.routes.get(address, address), CONNECT_TIMEOUT_S, PROBE_TIMEOUT_S)
+
+    def _relay(self, answer: UpstreamResponse) -> web.Response:
+        """Return a master's response, or advice if the master has rejected the token because the clocks differ."""
+        if answer.status in (401, 403):
+            advice = self.token.clock_advice(answer.body.decode(errors="replace"))
+            if advice:
+                return _error(answer.status, advice)
+        return web.Response(status=answer.status, headers=answer.headers, body=answer.body)
+
+    def _respond_without_leader(self, request: web.Request, failures: _Failures) -> web.Response:
+        if failures.standby_response is None:
+            return _error(502, f"No master is reachable: {failures.last_error}")
+        if failures.last_error:
+            log.warning("event=no_leader reached=standby unreachable=%r", failures.last_error)
+        if request.path.startswith(STATUS_PATH):
             # A standby's response has a submissionId but no driverState. Airflow would fail the task, although the driver keeps running.
             return _error(503, f"Current state is not alive: no master became the leader within {self.patience_s:g} s.")
-        if last is not None:
-            return web.Response(status=last.status, headers=last.headers, body=last.body)
-        return _error(502, f"No master is reachable: {why}")
+        return self._relay(failures.standby_response)
 
     def _forget(self, address: Address) -> None:
         if self._leader == address:
@@ -207,6 +238,22 @@ class Proxy:
             data = await response.read()
             kept = {name: value for name, value in response.headers.items() if name.lower() not in HOP}
             return UpstreamResponse(response.status, kept, data)
+
+
+def _is_idempotent(request: web.Request) -> bool:
+    return request.method in ("GET", "HEAD") or request.path.startswith(KILL_PATH)
+
+
+def _reject_web_page(request: web.Request) -> web.Response | None:
+    """Return an error for a request from a web page, which must not use this proxy's token, or else None."""
+    # Browsers send the header Origin or Sec-Fetch-Site. spark-submit and curl send neither.
+    if request.headers.get("Origin") or request.headers.get("Sec-Fetch-Site", "none") not in ("none", "same-origin"):
+        return _error(403, "The proxy does not forward requests that come from a web page.")
+    # A page whose own name resolves to loopback (DNS rebinding) sends neither header with a GET request, but its name is in Host.
+    host = request.headers.get("Host", "localhost")
+    if is_loopback(request.get_extra_info("sockname", ("::1",))[0]) and not _is_local(host):
+        return _error(403, f"The proxy does not forward requests for the host {host[:100]!r}. Use 127.0.0.1 or localhost.")
+    return None
 
 
 def _is_local(host: str) -> bool:
