@@ -106,6 +106,109 @@ def last_lines(client: Client, process: Process, stream: str, lines: int, chunk:
     return chunk.begin + len(data.rsplit(b"\n", lines)[0]) + 1
 
 
+@dataclass(frozen=True, slots=True)
+class _Poll:
+    """The result of one round of requests, with one chunk for each stream."""
+
+    chunks: Sequence[Chunk]
+    started_s: float
+    finished_s: float
+    was_long: bool
+
+    @property
+    def last(self) -> Chunk:
+        """The chunk with the most recent state of the process."""
+        return self.chunks[-1]
+
+    @property
+    def has_output(self) -> bool:
+        return any(chunk.data for chunk in self.chunks)
+
+    @property
+    def has_unread_output(self) -> bool:
+        return any(chunk.end != chunk.total for chunk in self.chunks)
+
+    @property
+    def has_terminated(self) -> bool:
+        return all(chunk.ended for chunk in self.chunks)
+
+    @property
+    def is_at_end(self) -> bool:
+        return self.has_terminated and not self.has_unread_output
+
+    @property
+    def problem(self) -> str:
+        return next((chunk.message for chunk in self.chunks if chunk.message), "")
+
+    @property
+    def unreachable(self) -> Chunk | None:
+        return next((chunk for chunk in self.chunks if chunk.unavailable == "unreachable"), None)
+
+    @property
+    def unsupported(self) -> Chunk | None:
+        return next((chunk for chunk in self.chunks if chunk.unavailable == "unsupported"), None)
+
+
+class _Outage:
+    """Tracks for how long the worker of a followed process has been unreachable."""
+
+    def __init__(self, now_s: float, timeout_s: float, report: Callable[[str], None]) -> None:
+        self._timeout_s = timeout_s
+        self._report = report
+        self._last_response_s = now_s
+        self._last_running_s = now_s
+        self._reported = False
+
+    def record(self, poll: _Poll) -> None:
+        if not poll.unreachable:
+            self._last_response_s = poll.finished_s
+            self._reported = False
+        elif poll.was_long:  # The time in a long poll does not count as an outage.
+            self._last_response_s = poll.finished_s
+        if not poll.has_terminated:
+            self._last_running_s = poll.finished_s
+
+    def may_recover(self, poll: _Poll) -> bool:
+        """Return whether the worker is unreachable, but may still return in time to deliver the rest of the log."""
+        waited_s = poll.finished_s - max(self._last_response_s, self._last_running_s)
+        return poll.unreachable is not None and waited_s < self._timeout_s
+
+    def report_once(self, poll: _Poll) -> None:
+        if poll.unreachable and not self._reported and poll.finished_s - self._last_response_s >= QUIET_S:
+            self._reported = True
+            self._report(f"{poll.unreachable.message} Retrying.")
+
+
+class _Pacing:
+    """Spaces the polls of a follower with pauses and long polls, which grow while the process is idle."""
+
+    def __init__(self, sleep: Callable[[float], None]) -> None:
+        self._sleep = sleep
+        self._interval_s = SHORTEST_PAUSE_S
+        self._long_poll: Wait | None = None
+
+    def take_long_poll(self) -> Wait | None:
+        """Return and clear the long poll that `pause_after` has planned."""
+        wait = self._long_poll
+        self._long_poll = None
+        return wait
+
+    def pause_after(self, poll: _Poll, state_changed: bool, offsets: Mapping[str, int]) -> None:
+        """Sleep until the next poll is due, and decide whether it is a long poll."""
+        if state_changed or poll.has_output:
+            self._interval_s = SHORTEST_PAUSE_S
+        else:
+            self._interval_s = min(2 * self._interval_s, max(LONGEST_PAUSE_S, poll.last.max_wait_s))
+        if poll.has_unread_output:
+            return
+        duration_s = poll.finished_s - poll.started_s
+        # A long poll returns at once if the worker is of an earlier release, or if too many requests are waiting.
+        self._sleep(max(SHORTEST_PAUSE_S, min(self._interval_s, LONGEST_PAUSE_S) - duration_s))
+        continuous = poll.has_output and duration_s < SHORTEST_PAUSE_S  # A long poll would then only add a request to the worker.
+        if poll.last.max_wait_s and not poll.unreachable and not continuous:
+            self._long_poll = Wait(math.ceil(self._interval_s), poll.last.state, dict(offsets))
+
+
 class Reader:
     """Copies the output of a process to `write(stream, data)`, exactly once and in order. `report` receives warnings.
 
@@ -152,50 +255,38 @@ class Reader:
         on_poll: Callable[[], None] = lambda: None,
     ) -> None:
         """Copy output, including that of later attempts, until the process has terminated or `stop` returns true. Raises ClientError."""
-        state, pause, reported = "", SHORTEST_PAUSE_S, False
-        progress_s = running_s = clock()  # The last times at which the worker responded, and at which the process was running.
         # The limit is always finite, because the worker of a terminated process may never return.
         worker_timeout_s = self.client.patience_s if math.isfinite(self.client.patience_s) else PATIENCE_S
-        wait: Wait | None = None
+        outage = _Outage(clock(), worker_timeout_s, self._report)
+        pacing = _Pacing(sleep)
+        state = ""
         while not stop():
-            started_s = clock()
-            first, *others = self.offsets
-            chunks = [self._step(first, wait), *map(self._step, others)]
-            last, now = chunks[-1], clock()
-            if wait:  # The time in a long poll does not count as an outage of the worker.
-                progress_s, wait = now, None
-            has_output = any(chunk.data for chunk in chunks)
-            changed = has_output or last.state != state
-            if last.state != state:
-                state = last.state
+            poll = self._poll(pacing.take_long_poll(), clock)
+            state_changed = poll.last.state != state
+            if state_changed:
+                state = poll.last.state
                 on_state(state)
             on_poll()
-            failed = next((chunk for chunk in chunks if chunk.unavailable == "unreachable"), None)
-            if failed is None:
-                progress_s, reported = now, False
-            if not all(chunk.ended for chunk in chunks):
-                running_s = now
-            elif all(chunk.end == chunk.total for chunk in chunks):
-                problem = next((chunk.message for chunk in chunks if chunk.message), "")
-                if last.number < last.latest:  # The attempt was lost, probably with its worker, so its log is not worth waiting for.
-                    self._next_attempt(last.number, problem)
-                    continue
-                if failed is None or now - max(progress_s, running_s) >= worker_timeout_s:
-                    self.problem = problem
-                    return
-            if any(chunk.unavailable == "unsupported" for chunk in chunks):
-                self.problem = next(chunk.message for chunk in chunks if chunk.unavailable == "unsupported")
+            outage.record(poll)
+            if poll.is_at_end and poll.last.number < poll.last.latest:
+                # The attempt was lost, probably with its worker, so its log is not worth waiting for.
+                self._next_attempt(poll.last.number, poll.problem)
+                continue
+            if poll.is_at_end and not outage.may_recover(poll):
+                self.problem = poll.problem
                 return
-            if failed is not None and not reported and now - progress_s >= QUIET_S:
-                reported = True
-                self._report(f"{failed.message} Retrying.")
-            pause = SHORTEST_PAUSE_S if changed else min(2 * pause, max(LONGEST_PAUSE_S, last.max_wait_s))
-            if all(chunk.end == chunk.total for chunk in chunks):
-                # A long poll returns at once if the worker is of an earlier release, or if too many requests are waiting.
-                sleep(max(SHORTEST_PAUSE_S, min(pause, LONGEST_PAUSE_S) - (now - started_s)))
-                continuous = has_output and now - started_s < SHORTEST_PAUSE_S  # A long poll would then only add a request to the worker.
-                if last.max_wait_s and failed is None and not continuous:
-                    wait = Wait(math.ceil(pause), state, dict(self.offsets))
+            if poll.unsupported:
+                self.problem = poll.unsupported.message
+                return
+            outage.report_once(poll)
+            pacing.pause_after(poll, state_changed, self.offsets)
+
+    def _poll(self, wait: Wait | None, clock: Callable[[], float]) -> _Poll:
+        """Copy the next chunk of each stream. Only the first request is a long poll, because it waits for all streams."""
+        started_s = clock()
+        first, *others = self.offsets
+        chunks = [self._step(first, wait), *map(self._step, others)]
+        return _Poll(chunks, started_s, finished_s=clock(), was_long=wait is not None)
 
     def _next_attempt(self, number: int, problem: str) -> None:
         if problem:
