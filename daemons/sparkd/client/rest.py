@@ -404,42 +404,51 @@ class Client:
         try:
             answer = send(address, timeout_s)
         except (OSError, http.client.HTTPException, ValueError) as error:
-            if tls_advice(error):
-                self._tls_failures.add(address)
-            elif not isinstance(error, ConnectionRefusedError | socket.gaierror):
-                self._outcome_unknown = True
-            if isinstance(error, TimeoutError):
-                errors.setdefault(address, "timed out")  # An earlier error is more informative than a timeout.
-            else:
-                errors[address] = _describe_error(error)
-            self._unreachable[address] = errors[address]
-            if address == self._leader:
-                self._leader = None
+            self._record_unreachable(address, error, errors)
             return None
         self._reached.add(address)
         self._unreachable.pop(address, None)
         if answer.status < 300:
             self._leader = address
             return answer
-        text = str(answer.body.get("error", "")) if isinstance(answer.body, dict) else ""
-        if isinstance(answer.body, dict) and not str(answer.body.get("serverSparkVersion", "sparkd")).startswith("sparkd"):
-            text = f"{address[0]}:{address[1]} is Apache's Master; this command requires sparkd masters"
+        body = answer.body if isinstance(answer.body, dict) else {}
+        text = _read_error(address, body)
         if answer.status == 409:  # Only the leader responds with a conflict.
             self._leader = address
         if answer.status != 503:
-            raise Refused(
-                answer.status, answer.body if isinstance(answer.body, dict) else {}, _rejection_message(address, answer.status, text)
-            )
+            raise Refused(answer.status, body, _rejection_message(address, answer.status, text))
         errors[address] = text or "HTTP 503"
-        self._outcome_unknown |= isinstance(answer.body, dict) and bool(answer.body.get("uncertain"))
-        leader = self._named[address] = named_leader(answer.body)
+        leader = self._record_standby(address, body)
+        if leader is None:
+            return None
+        if leader not in errors and hops:
+            return self._try_master(leader, send, timeout_s, errors, hops - 1)
+        errors.pop(leader, None)  # The check above skips a leader that is in `errors`. Allow the next round to try it again.
+        return None
+
+    def _record_unreachable(self, address: Address, error: Exception, errors: dict[Address, str]) -> None:
+        """Record an attempt that got no response."""
+        if tls_advice(error):
+            self._tls_failures.add(address)
+        elif not isinstance(error, ConnectionRefusedError | socket.gaierror):
+            self._outcome_unknown = True
+        if isinstance(error, TimeoutError):
+            errors.setdefault(address, "timed out")  # An earlier error is more informative than a timeout.
+        else:
+            errors[address] = _describe_error(error)
+        self._unreachable[address] = errors[address]
         if address == self._leader:
             self._leader = None
-        if leader and leader != address and leader not in errors and hops:
-            return self._try_master(leader, send, timeout_s, errors, hops - 1)
-        if leader and leader != address:
-            errors.pop(leader, None)  # The check above skips a leader that is in `errors`. Allow the next round to try it again.
-        return None
+
+    def _record_standby(self, address: Address, body: dict[str, Any]) -> Address | None:
+        """Record a response with status 503. Return the leader that it names, if that is another master."""
+        if body.get("uncertain"):
+            self._outcome_unknown = True
+        if address == self._leader:
+            self._leader = None
+        leader = named_leader(body)
+        self._named[address] = leader
+        return None if leader == address else leader
 
     def _no_leader_message(self, errors: Mapping[Address, str]) -> str:
         advice = "Pass the masters' REST addresses with --masters h1:6066,h2:6066, or increase the timeout with --patience"
@@ -484,9 +493,10 @@ class Client:
             else:
                 body = self.call("POST", "/drivers", {"description": description, "request_id": request_id}, cancelled=cancelled)
         except Refused as error:
-            if error.status == 400 and (
-                option := re.match(r"description\.(retries|exclusive|replace|timeout_s|grace_s|disconnect_timeout_s): unknown", str(error))
-            ):
+            from ..core import job_options
+
+            option = re.match(r"description\.(\w+): unknown", str(error))
+            if error.status == 400 and option and option[1] in job_options.TYPES:
                 raise Refused(
                     400, error.body, f"The leader runs an older sparkd without the option {option[1]}. Upgrade it first."
                 ) from None
@@ -581,6 +591,13 @@ def _joined(errors: Mapping[Address, str]) -> str:
     return "; ".join(f"{host}:{port}: {text}" for (host, port), text in errors.items())
 
 
+def _read_error(address: Address, body: Mapping[str, Any]) -> str:
+    """Return the error message of a master's response, or ""."""
+    if not str(body.get("serverSparkVersion", "sparkd")).startswith("sparkd"):
+        return f"{address[0]}:{address[1]} is Apache's Master; this command requires sparkd masters"
+    return str(body.get("error", ""))
+
+
 def _rejection_message(address: Address, status: int, text: str) -> str:
     where = f"{address[0]}:{address[1]}"
     if status in (401, 403) and not text.startswith("This machine's clock"):
@@ -669,36 +686,52 @@ def connect(masters: str, environ: Mapping[str, str], token_file: str = "", pati
     an address starts with https://, or if `ca_file` or SPARKD_CA_FILE is set and no address starts with http://. Raises ClientError.
     """
     text = masters or environ.get("SPARKD_MASTERS", "")
-    try:
-        found = addresses(text) if text and not text.startswith("spark://") else ()
-        if text.startswith("spark://"):
-            found = addresses(",".join(item.strip().rsplit(":", 1)[0] for item in text.removeprefix("spark://").split(",")))
-    except ValueError as error:
-        raise ClientError(f"{'--masters' if masters else 'SPARKD_MASTERS'}: {error}") from None
-    if not found:
-        from ..config.loader import ConfigError, spark_master
-
-        try:
-            found = tuple((host, REST_PORT) for host, _ in spark_master(environ))
-        except ConfigError as error:
-            raise ClientError(str(error)) from None
+    rest = _parse_masters(text, "--masters" if masters else "SPARKD_MASTERS") or _read_default_masters(environ)
     elsewhere = ""
-    if not found:
+    if not rest:
         from .access import master_address_hint
 
-        found, elsewhere = (("127.0.0.1", REST_PORT),), master_address_hint()
+        rest = (("127.0.0.1", REST_PORT),)
+        elsewhere = master_address_hint()
+    token = _load_token(token_file, environ)
+    routes = _routes(environ.get("SPARKD_CONNECT_TO", ""))
+    direct_hosts = {address[0] for address in rest if address not in routes}
+    rpc = [address for address in _rpc_addresses(text, environ) if address[0] in direct_hosts]
+    return Client(rest, token, patience_s, _print_notice, rpc, elsewhere, _tls_context(text, ca_file, environ), routes)
+
+
+def _parse_masters(text: str, source: str) -> tuple[Address, ...]:
+    """Return the REST addresses for a list of addresses or a spark:// URL. Raises ClientError, which names `source`."""
+    if not text:
+        return ()
+    if text.startswith("spark://"):  # The URL has RPC ports, so only its hosts are used.
+        text = ",".join(item.strip().rsplit(":", 1)[0] for item in text.removeprefix("spark://").split(","))
+    try:
+        return addresses(text)
+    except ValueError as error:
+        raise ClientError(f"{source}: {error}") from None
+
+
+def _read_default_masters(environ: Mapping[str, str]) -> tuple[Address, ...]:
+    """Return the REST addresses for spark.master in spark-defaults.conf. Raises ClientError."""
+    from ..config.loader import ConfigError, spark_master
+
+    try:
+        return tuple((host, REST_PORT) for host, _ in spark_master(environ))
+    except ConfigError as error:
+        raise ClientError(str(error)) from None
+
+
+def _load_token(token_file: str, environ: Mapping[str, str]) -> Token:
+    """Return the token in `token_file` or SPARKD_TOKEN_FILE, or else an empty token. Raises ClientError."""
     path = token_file or environ.get("SPARKD_TOKEN_FILE", "")
     try:
-        token = Token.read(Path(path)) if path else Token()
+        return Token.read(Path(path)) if path else Token()
     except FileProblem as error:
         from .access import read_access_hint
 
         advice = read_access_hint(Path(path))
         raise ClientError(f"{'--token-file' if token_file else 'SPARKD_TOKEN_FILE'}: {error}{f'; {advice}' if advice else ''}") from None
-    routes = _routes(environ.get("SPARKD_CONNECT_TO", ""))
-    hosts = {address[0] for address in found if address not in routes}
-    rpc = [address for address in _rpc_addresses(text, environ) if address[0] in hosts]
-    return Client(found, token, patience_s, _print_notice, rpc, elsewhere, _tls_context(text, ca_file, environ), routes)
 
 
 def _print_notice(text: str) -> None:

@@ -8,6 +8,7 @@ import http.client
 import os
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping
+from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any
 
@@ -16,6 +17,57 @@ from .rest import ANSWER_TIMEOUT_S, PREFIX, Cancelled, Client, ClientError, Refu
 CHUNK = 256 * 1024
 #: Seconds between progress messages, and between submissions while the masters copy the files.
 PROGRESS_S, POLL_S = 2.0, 0.2
+
+
+@dataclass(frozen=True)
+class _Pending:
+    """The leader's response to a submission whose files the masters do not have yet."""
+
+    reason: str
+    missing: list[str]  # The hashes of the files that the client must send.
+    copied_bytes: int  # The progress of the copying between the masters.
+
+
+class _Transfer:
+    """Tracks the progress of a submission's files, for the timeout and the progress messages."""
+
+    def __init__(self, notice: Callable[[str], None]) -> None:
+        self.failure = ""  # Why the last upload failed, or "".
+        self._notice = notice
+        self._copied_bytes = 0
+        self._progressed_s = time.monotonic()
+        self._reported_s = time.monotonic()
+
+    def check_timeout(self, pending: _Pending, timeout_s: float) -> None:
+        """Raise ClientError if the upload or the copying has made no progress for `timeout_s`."""
+        if pending.missing:
+            is_stalled = bool(self.failure)
+            advice = self.failure
+        else:
+            is_stalled = pending.copied_bytes == self._copied_bytes
+            advice = "To accept one copy, which is lost with the leader's host, pass --single-copy."
+        if time.monotonic() - self._progressed_s > timeout_s and is_stalled:
+            raise ClientError(f"No driver was created within {timeout_s:g} s. {pending.reason} {advice}")
+
+    def record_upload(self, failure: str) -> None:
+        failed_again = failure and self.failure
+        if not failed_again:  # The timeout starts after a long transfer, even if it has failed.
+            self._progressed_s = self._reported_s = time.monotonic()
+        self.failure = failure
+
+    def record_copying(self, pending: _Pending) -> None:
+        if pending.copied_bytes != self._copied_bytes:
+            self._copied_bytes = pending.copied_bytes
+            self._progressed_s = time.monotonic()
+
+    def report_if_due(self, pending: _Pending) -> None:
+        from ..core.uploads import size_text
+
+        interval_s = PROGRESS_S if pending.copied_bytes else 5 * PROGRESS_S
+        if time.monotonic() - self._reported_s > interval_s:
+            self._reported_s = time.monotonic()
+            amount = f" ({size_text(pending.copied_bytes)})" if pending.copied_bytes else ""
+            self._notice(f"{self.failure or pending.reason}{amount}")
 
 
 class Uploads(contextlib.ExitStack):
@@ -28,7 +80,9 @@ class Uploads(contextlib.ExitStack):
 
     def __init__(self, client: Client, single_copy: bool = False, notice: Callable[[str], None] = lambda _: None) -> None:
         super().__init__()
-        self._client, self._single_copy, self._notice = client, single_copy, notice
+        self._client = client
+        self._single_copy = single_copy
+        self._notice = notice
         self._uploads: list[dict[str, Any]] = []
         self._files: dict[str, IO[bytes]] = {}  # The open file of each hash.
         self._sizes: list[tuple[int, str]] = []
@@ -154,10 +208,8 @@ class Uploads(contextlib.ExitStack):
 
     def post(self, client: Client, description: Mapping[str, object], request_id: str, cancelled: Callable[[], bool] | None) -> Any:
         """Submit a driver until the masters have its files, and return the leader's response. Only `Client.submit` calls this."""
-        from ..core.uploads import size_text
-
         body = {"description": {**description, "uploads": self._uploads}, "request_id": request_id, "single_copy": self._single_copy}
-        last, progressed_s, noticed_s, failure = 0, time.monotonic(), time.monotonic(), ""
+        transfer = _Transfer(self._notice)
         while True:
             try:
                 return client.call("POST", "/drivers", body, cancelled=cancelled)
@@ -165,22 +217,15 @@ class Uploads(contextlib.ExitStack):
                 if "uploads" not in error.body:
                     raise
                 client._outcome_unknown = False  # The leader has no driver with this request id.
-                why, missing, progress = str(error), error.body["uploads"]["missing"], error.body["uploads"]["progress"]
-            if time.monotonic() - progressed_s > client.patience_s and (failure if missing else progress == last):
-                advice = failure if missing else "To accept one copy, which is lost with the leader's host, pass --single-copy."
-                raise ClientError(f"No driver was created within {client.patience_s:g} s. {why} {advice}")
-            for digest in missing:
-                failed_before, failure = failure, self._put(client, digest, cancelled)
-                if not (failure and failed_before):  # The timeout starts after a long transfer, even if it has failed.
-                    progressed_s = noticed_s = time.monotonic()
-                if failure:
+                pending = _Pending(str(error), error.body["uploads"]["missing"], error.body["uploads"]["progress"])
+            transfer.check_timeout(pending, client.patience_s)
+            for digest in pending.missing:
+                transfer.record_upload(self._put(client, digest, cancelled))
+                if transfer.failure:
                     break
-            if progress != last:
-                last, progressed_s = progress, time.monotonic()
-            if time.monotonic() - noticed_s > 5 * PROGRESS_S or (progress and time.monotonic() - noticed_s > PROGRESS_S):
-                noticed_s = time.monotonic()
-                self._notice(f"{failure or why}{f' ({size_text(progress)})' if progress else ''}")
-            if failure or not missing:
+            transfer.record_copying(pending)
+            transfer.report_if_due(pending)
+            if transfer.failure or not pending.missing:
                 time.sleep(POLL_S)
 
     def _put(self, client: Client, digest: str, cancelled: Callable[[], bool] | None) -> str:
