@@ -54,6 +54,16 @@ class Request:
 
 
 @dataclass(frozen=True, slots=True)
+class _ConfiguredDriver:
+    """A driver with this host's settings, and the host's Spark defaults and Hadoop client, if the driver uses them."""
+
+    description: DriverDescription
+    command: Command | None
+    defaults: Mapping[str, str]
+    hadoop: HadoopClient | None
+
+
+@dataclass(frozen=True, slots=True)
 class _Response:
     """The last line of the child's output."""
 
@@ -65,40 +75,57 @@ class _Response:
 
 async def prepare(request: Request) -> tuple[launch.Launch, Path | None]:
     """Return a driver's command and the path of its jar or program. Raises LaunchError, FetchError, OSError."""
-    description, command, place, auth = request.description, request.command, request.place, request.auth
-    owner, directory = request.ref.owner, Path(request.directory)
+    directory = Path(request.directory)
+    configured = await _apply_host_configuration(request)
+    description = configured.description
+    command = configured.command
+    path = await fetch(description.resource, directory, hadoop=configured.hadoop) if description.resource else None
+    if description.inherits_defaults:
+        usable = await in_thread(host_defaults.without_missing, request.ref.owner, description, configured.defaults, request.place, path)
+        description, command = _replace_properties(description, command, usable)
+    description = await _stage_files(description, directory, configured.hadoop)
+    plan = await asyncio.to_thread(launch.driver, request.ref, description, request.place, str(path or ""), command, request.resources)
+    return plan, path
+
+
+async def _apply_host_configuration(request: Request) -> _ConfiguredDriver:
+    """Add this host's settings for security, event logs, connectors and redaction to a driver that uses Spark."""
+    description = request.description
+    command = request.command
+    place = request.place
+    auth = request.auth
     if auth is None and security.requests_authentication(description):
         why = "the driver sets spark.authenticate=true, but this worker has no secret; it starts without authentication and encryption"
-        log.warning("event=driver_security_removed driver=%s why=%s", owner, json.dumps(why))
+        log.warning("event=driver_security_removed driver=%s why=%s", request.ref.owner, json.dumps(why))
     if place.spark_home and description.kind != "command":
         defaults = await asyncio.to_thread(host_defaults.read, place)
         description, command = security.with_host_settings(description, command, auth, defaults)
-        description, command = await in_thread(_with_event_log, owner, description, command, defaults)
+        description, command = await in_thread(_with_event_log, request.ref.owner, description, command, defaults)
         description, command = await in_thread(_with_connectors, place.spark_home, description, command, defaults)
         hadoop = _hadoop(description, command, place, defaults)
+    elif description.kind == "python":  # The program can use a PySpark that was installed with pip.
+        defaults = await asyncio.to_thread(host_defaults.read, place) if auth is not None else {}
+        description, command = security.with_host_settings(description, command, auth, defaults)
+        hadoop = None
     else:
-        hadoop, defaults = None, {}
-        if description.kind == "python":  # The program can use a PySpark that was installed with pip.
-            defaults = await asyncio.to_thread(host_defaults.read, place) if auth is not None else {}
-            description, command = security.with_host_settings(description, command, auth, defaults)
-    if hadoop is not None or description.kind == "python":
-        # A submission may come without the cluster's spark-defaults.conf, or may override its pattern.
-        pattern = await asyncio.to_thread(redaction_pattern, description.properties, defaults.get(REDACTION_KEY))
-        description, command = launch.with_properties(description, command, {REDACTION_KEY: pattern})
-        if place.as_owner:
-            description, command = security.with_private_output(description, command, defaults)
-    path = await fetch(description.resource, directory, hadoop=hadoop) if description.resource else None
-    if description.inherits_defaults:
-        usable = await in_thread(host_defaults.without_missing, owner, description, defaults, place, path)
-        description, command = _replace_properties(description, command, usable)
+        return _ConfiguredDriver(description, command, defaults={}, hadoop=None)
+    # A submission may come without the cluster's spark-defaults.conf, or may override its pattern.
+    pattern = await asyncio.to_thread(redaction_pattern, description.properties, defaults.get(REDACTION_KEY))
+    description, command = launch.with_properties(description, command, {REDACTION_KEY: pattern})
+    if place.as_owner:
+        description, command = security.with_private_output(description, command, defaults)
+    return _ConfiguredDriver(description, command, defaults, hadoop)
+
+
+async def _stage_files(description: DriverDescription, directory: Path, hadoop: HadoopClient | None) -> DriverDescription:
+    """Fetch the files that a driver's properties list. Return the description with the paths of its Python files."""
     if description.kind != "command":
         await staging.with_files(description, directory, hadoop)
     if description.kind == "python":
         description = await _with_py_files(description, directory / "py-files", hadoop)
     if description.uploads or description.resource:
         await in_thread(job_files.record_staged, directory, staging.working_directory(description, directory))
-    what = (request.ref, description, place, str(path or ""), command, request.resources)
-    return await asyncio.to_thread(launch.driver, *what), path
+    return description
 
 
 async def prepare_as_owner(request: Request, unit: Unit) -> launch.Launch:

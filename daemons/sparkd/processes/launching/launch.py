@@ -128,62 +128,115 @@ def driver(
     holds the addresses of assigned GPUs and other custom resources. A SparkContext finds them automatically, and other programs can read
     the file named by SPARKD_RESOURCES_FILE.
     """
-    values = {"DRIVER_ID": ref.owner, "ATTEMPT": str(ref.number), "WORKER_HOST": place.host}
-    values |= {"CORES": str(description.cores), "MEMORY": str(description.memory_mb)}
-    given = command.environment if command is not None else description.environment
     if names_scratch(description, command):
         # Do not set SPARK_LOCAL_DIRS, because it would override the driver's own spark.local.dir.
         place = dataclasses.replace(place, local_dirs="")
-    environment = base_environment(place, given if command is None else _of_this_host(given))
-    environment |= {"SPARK_DRIVER_ID": ref.owner, "SPARKD_ATTEMPT": str(ref.number)}
-    if tmp_options := with_tmp_dir((), place, given):  # PySpark, and a command's own spark-submit, start their JVM with these options.
-        environment["SPARK_SUBMIT_OPTS"] = f"{environment.get('SPARK_SUBMIT_OPTS', '')} {shlex.join(tmp_options)}".lstrip()
-    if place.web_ui:  # The driver's web UI links to these log URLs (org.apache.spark.deploy.worker.DriverRunner).
-        url = f"{place.web_ui}/logPage/?driverId={ref.owner}&attempt={ref.number}&logType="
-        environment |= {"SPARK_DRIVER_LOG_URL_STDERR": f"{url}stderr", "SPARK_DRIVER_LOG_URL_STDOUT": f"{url}stdout"}
-    given_file = f"{place.private}/{RESOURCES_FILE}" if resources else ""
-    if given_file:
-        environment["SPARKD_RESOURCES_FILE"] = given_file
-        description = dataclasses.replace(description, properties={**description.properties, DRIVER_RESOURCES: given_file})
-    if description.kind != "command":  # The master reads the driver's id and queue from the application's registration.
-        description, command = with_properties(description, command, application_properties(ref.owner, description.queue, ref.number))
-    arguments = fill(description.arguments, values)
+    environment = _build_driver_environment(ref, description, command, place)
+    resources_file = f"{place.private}/{RESOURCES_FILE}" if resources else ""
+    if resources_file:
+        environment["SPARKD_RESOURCES_FILE"] = resources_file
+    description, command = _add_attempt_properties(ref, description, command, resources_file)
+    description = _fill_placeholders(ref, description, place.host)
+
+    # The function for each kind also adapts `environment`.
     files: dict[str, str] = {}
-    wrapped = description.kind == "jvm" and bool(place.spark_home)
     if description.kind == "command":
-        argv = fill(description.argv, values) + arguments
-        if not argv or not argv[0]:
-            raise LaunchError("the command is empty")
-        if place.as_owner:  # The command's own spark-submit must read spark-env.sh again, which selects the owner's secret.
-            environment.pop("SPARK_ENV_LOADED", None)
+        argv = _build_plain_command(description, place, environment)
     elif description.kind == "jvm":
-        if command is None and not description.main_class:
-            raise LaunchError("the submission has no main class")
-        if command is not None and not wrapped:
-            raise LaunchError("no Spark is installed on this worker (SPARK_HOME)")
-        if command is None:
-            if description.inherits_defaults and description.main_class == SPARK_SUBMIT:
-                # Without a properties file, SparkSubmit would prefer this host's spark-defaults.conf to the submitted properties.
-                options, files = _submit_options(_properties(description, place, environment), place)
-                arguments = [*options, *arguments]
-            elif wrapped and description.properties.get("spark.jars.packages"):
-                # DriverWrapper loads the packages only in the driver. SparkSubmit, in the same JVM, also sends them to the executors.
-                options, files = _submit_options(_properties(description, place, environment), place)
-                arguments = [*options, "--class", description.main_class, "spark-internal", *arguments]
-                description = dataclasses.replace(description, main_class=SPARK_SUBMIT)
-            command = _command(description, place, environment, arguments)
-        elif given_file:
-            command = dataclasses.replace(command, java_opts=(*command.java_opts, f"-D{DRIVER_RESOURCES}={given_file}"))
-        argv, option_files = _jvm(command, description.memory_mb, place, environment, resource)
-        files |= option_files
+        argv, files = _build_jvm_driver(description, command, place, environment, resource)
     elif description.kind == "python":
-        argv, files = _python(description, place, environment, resource, arguments)
+        argv, files = _build_python_driver(description, place, environment, resource)
     else:
         raise LaunchError(f"this worker does not support drivers of kind {description.kind!r}")
     check(argv, environment)
     if resources:
-        files = {**files, RESOURCES_FILE: allocation("spark.driver", resources)}
-    return Launch(tuple(argv), environment, files, wrapped, bool(place.auth_secret))
+        files[RESOURCES_FILE] = allocation("spark.driver", resources)
+    uses_wrapper = description.kind == "jvm" and bool(place.spark_home)
+    return Launch(tuple(argv), environment, files, worker_url=uses_wrapper, authenticated=bool(place.auth_secret))
+
+
+def _build_driver_environment(
+    ref: ProcessRef, description: DriverDescription, command: Command | None, place: LaunchContext
+) -> dict[str, str]:
+    """Return the variables that drivers of all kinds get."""
+    submitted = command.environment if command is not None else description.environment
+    environment = base_environment(place, submitted if command is None else _of_this_host(submitted))
+    environment |= {"SPARK_DRIVER_ID": ref.owner, "SPARKD_ATTEMPT": str(ref.number)}
+    tmp_options = with_tmp_dir((), place, submitted)
+    if tmp_options:  # PySpark, and a command's own spark-submit, start their JVM with these options.
+        environment["SPARK_SUBMIT_OPTS"] = f"{environment.get('SPARK_SUBMIT_OPTS', '')} {shlex.join(tmp_options)}".lstrip()
+    if place.web_ui:  # The driver's web UI links to these log URLs (org.apache.spark.deploy.worker.DriverRunner).
+        url = f"{place.web_ui}/logPage/?driverId={ref.owner}&attempt={ref.number}&logType="
+        environment |= {"SPARK_DRIVER_LOG_URL_STDERR": f"{url}stderr", "SPARK_DRIVER_LOG_URL_STDOUT": f"{url}stdout"}
+    return environment
+
+
+def _add_attempt_properties(
+    ref: ProcessRef, description: DriverDescription, command: Command | None, resources_file: str
+) -> tuple[DriverDescription, Command | None]:
+    """Return a driver with the properties that identify its attempt and its custom resources."""
+    if description.kind == "command":
+        return description, command
+    # The master reads the driver's id and queue from the application's registration.
+    identity = application_properties(ref.owner, description.queue, ref.number)
+    resources = {DRIVER_RESOURCES: resources_file} if resources_file else {}
+    # The resources file precedes the identity in the properties, and follows it in the options of a submitted command.
+    description = dataclasses.replace(description, properties={**description.properties, **resources})
+    return with_properties(description, command, {**identity, **resources})
+
+
+def _fill_placeholders(ref: ProcessRef, description: DriverDescription, host: str) -> DriverDescription:
+    values = {
+        "DRIVER_ID": ref.owner,
+        "ATTEMPT": str(ref.number),
+        "WORKER_HOST": host,
+        "CORES": str(description.cores),
+        "MEMORY": str(description.memory_mb),
+    }
+    return dataclasses.replace(
+        description, argv=tuple(fill(description.argv, values)), arguments=tuple(fill(description.arguments, values))
+    )
+
+
+def _build_plain_command(description: DriverDescription, place: LaunchContext, environment: dict[str, str]) -> list[str]:
+    argv = [*description.argv, *description.arguments]
+    if not argv or not argv[0]:
+        raise LaunchError("the command is empty")
+    if place.as_owner:  # The command's own spark-submit must read spark-env.sh again, which selects the owner's secret.
+        environment.pop("SPARK_ENV_LOADED", None)
+    return argv
+
+
+def _build_jvm_driver(
+    description: DriverDescription, command: Command | None, place: LaunchContext, environment: dict[str, str], resource: str
+) -> tuple[list[str], dict[str, str]]:
+    """Return the command line and private files of a jar driver."""
+    files: dict[str, str] = {}
+    if command is None:
+        if not description.main_class:
+            raise LaunchError("the submission has no main class")
+        description, files = _use_spark_submit_if_needed(description, place, environment)
+        command = _command(description, place, environment)
+    elif not place.spark_home:
+        raise LaunchError("no Spark is installed on this worker (SPARK_HOME)")
+    argv, option_files = _jvm(command, description.memory_mb, place, environment, resource)
+    return argv, files | option_files
+
+
+def _use_spark_submit_if_needed(
+    description: DriverDescription, place: LaunchContext, environment: Mapping[str, str]
+) -> tuple[DriverDescription, dict[str, str]]:
+    """Return a jar driver and its private files. If necessary, the driver runs through SparkSubmit with a properties file."""
+    if description.inherits_defaults and description.main_class == SPARK_SUBMIT:
+        # Without a properties file, SparkSubmit would prefer this host's spark-defaults.conf to the submitted properties.
+        arguments = description.arguments
+    elif place.spark_home and description.properties.get("spark.jars.packages"):
+        # DriverWrapper loads the packages only in the driver. SparkSubmit, in the same JVM, also sends them to the executors.
+        arguments = ("--class", description.main_class, "spark-internal", *description.arguments)
+    else:
+        return description, {}
+    options, files = _submit_options(_properties(description, place, environment), place)
+    return dataclasses.replace(description, main_class=SPARK_SUBMIT, arguments=(*options, *arguments)), files
 
 
 def with_properties(
@@ -279,13 +332,15 @@ def _properties(description: DriverDescription, place: LaunchContext, environmen
     return properties
 
 
-def _command(description: DriverDescription, place: LaunchContext, environment: Mapping[str, str], arguments: Sequence[str]) -> Command:
+def _command(description: DriverDescription, place: LaunchContext, environment: Mapping[str, str]) -> Command:
     """Build the JVM command for a driver whose submission does not include a command."""
     properties = _properties(description, place, environment) if place.spark_home else description.properties
     options = (*(f"-D{key}={value}" for key, value in properties.items()), *description.java_options)
-    main, words = description.main_class, tuple(arguments)
+    main = description.main_class
+    words = description.arguments
     if place.spark_home:
-        main, words = WRAPPER, ("{{WORKER_URL}}", "{{USER_JAR}}", main, *words)
+        main = WRAPPER
+        words = ("{{WORKER_URL}}", "{{USER_JAR}}", description.main_class, *words)
     return Command(main, words, description.environment, description.class_path, description.library_path, options)
 
 
@@ -314,8 +369,8 @@ def _jvm(
         raise LaunchError(str(error)) from error
 
 
-def _python(
-    description: DriverDescription, place: LaunchContext, environment: dict[str, str], resource: str, arguments: list[str]
+def _build_python_driver(
+    description: DriverDescription, place: LaunchContext, environment: dict[str, str], resource: str
 ) -> tuple[list[str], dict[str, str]]:
     if not resource:
         raise LaunchError("the submission has no Python program")
@@ -324,34 +379,46 @@ def _python(
     python = python or environment.get("PYSPARK_DRIVER_PYTHON") or environment.get("PYSPARK_PYTHON") or "python3"
     environment.setdefault("PYSPARK_PYTHON", properties.get("spark.pyspark.python") or python)
     environment.setdefault("PYTHONUNBUFFERED", "1")  # As in Spark's PythonRunner, output should reach the log immediately.
+    _set_python_path(description, place, environment)
+    if description.library_path:
+        environment[java.LIBRARY_PATH] = java.library_path(description.library_path, description.environment, base_environment(place, {}))
+    # The submitted driver memory becomes the heap size of the JVM that PySpark starts.
+    properties = {"spark.driver.memory": f"{description.memory_mb}m"} | properties
+    # PySpark starts its JVM as "pyspark-shell", which enables console progress bars. They would clutter the driver's log.
+    properties.setdefault("spark.ui.showConsoleProgress", "false")
+    files = _hide_java_secrets(properties, place, environment)
+    options, written = _submit_options(properties, place)
+    environment["PYSPARK_SUBMIT_ARGS"] = shlex.join([*options, "pyspark-shell"])
+    files[submit_args.HOOK_FILE] = submit_args.hook(environment, f"{place.private}/{PROPERTIES_FILE}")
+    environment["BASH_ENV"] = submit_args.hook_variable(place.private)
+    return [python, resource, *description.arguments], files | written
+
+
+def _set_python_path(description: DriverDescription, place: LaunchContext, environment: dict[str, str]) -> None:
     spark_home = environment.get("SPARK_HOME", "")
     paths = [*description.class_path]
     if spark_home:
         paths += [f"{spark_home}/python"] + ([place.py4j] if place.py4j else [])
-    paths += [*_py_files(properties), environment.get("PYTHONPATH", "")]
+    paths += [*_py_files(description.properties), environment.get("PYTHONPATH", "")]
     joined = ":".join(path for path in paths if path)
     if joined:
         environment["PYTHONPATH"] = joined
-    if description.library_path:
-        environment[java.LIBRARY_PATH] = java.library_path(description.library_path, description.environment, base_environment(place, {}))
-    # The submitted driver memory becomes the heap size of the JVM that PySpark starts.
-    own = {"spark.driver.memory": f"{description.memory_mb}m"} | properties
-    # PySpark starts its JVM as "pyspark-shell", which enables console progress bars. They would clutter the driver's log.
-    own.setdefault("spark.ui.showConsoleProgress", "false")
+
+
+def _hide_java_secrets(properties: dict[str, str], place: LaunchContext, environment: Mapping[str, str]) -> dict[str, str]:
+    """Move the secret JVM options from `properties` to private files, and return the files. Raises LaunchError."""
     files: dict[str, str] = {}
-    for key in filter(own.get, JAVA_OPTION_KEYS):  # Spark's launcher puts these options on the command line of that JVM.
+    for key in filter(properties.get, JAVA_OPTION_KEYS):  # Spark's launcher puts these options on the command line of PySpark's JVM.
         try:
-            name, given = f"{java.OPTIONS_FILE}.{key}", launcher_options(own[key])
-            visible, hidden = java.private_options(java.executable(environment), _without_shared_tmp_dir(given, place), place.private, name)
+            submitted = launcher_options(properties[key])
+            options = _without_shared_tmp_dir(submitted, place)
+            visible, hidden = java.private_options(java.executable(environment), options, place.private, f"{java.OPTIONS_FILE}.{key}")
         except (ValueError, java.JavaError) as error:
             raise LaunchError(f"{key} cannot be used: {error}") from error
-        if visible != list(given):
-            own[key], files = shlex.join(visible), files | hidden
-    options, written = _submit_options(own, place)
-    environment["PYSPARK_SUBMIT_ARGS"] = shlex.join([*options, "pyspark-shell"])
-    files[submit_args.HOOK_FILE] = submit_args.hook(environment, f"{place.private}/{PROPERTIES_FILE}")
-    environment["BASH_ENV"] = submit_args.hook_variable(place.private)
-    return [python, resource, *arguments], files | written
+        if visible != list(submitted):
+            properties[key] = shlex.join(visible)
+            files |= hidden
+    return files
 
 
 def _submit_options(properties: Mapping[str, str], place: LaunchContext) -> tuple[list[str], dict[str, str]]:
