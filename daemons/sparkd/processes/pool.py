@@ -448,49 +448,67 @@ class Pool:
         The process may have been started before the worker restarted. In that case it is monitored instead of started again.
         """
         order: ShimSpec | Exit | None = None
-        found = True
-        while True:
-            exit_ = await self._found(process) if found else None
-            found = False
-            try:
+        exit_ = await self._found(process)
+        try:
+            while True:
                 if exit_ is None:
-                    await self._wait_for_conflicts(process)
-                    # An adopted process was assigned before this worker restarted. Since then, the leader may have moved it to another
-                    # worker, for example after a reported launch failure. Wait for contact with a leader to avoid starting it twice.
-                    if process.adopted:
-                        await process.unless_terminated(self.leader_contact.wait())
-                    if not isinstance(order, ShimSpec) or not await process.unless_terminated(self._reuse(process, order)):
-                        order = await self._prepare(process)
-                    if isinstance(order, ShimSpec) and process.disconnect_timeout_s is not None:
-                        timeout = await process.unless_terminated(self._start_disconnect_timeout(process, process.disconnect_timeout_s))
-                        order = dataclasses.replace(order, disconnect_timeout=timeout)
+                    order = await self._prepare_run(process, previous=order)
                     exit_ = order if isinstance(order, Exit) else await self._run(process, order)
-                if exit_.lost or exit_.message:  # Otherwise the shim has seen all processes exit.
-                    await self._wait_for_survivors(process)
-                if exit_.killed and process.adopted and process.may_be_repeated:
-                    process.stop = process.stop or "the worker was stopped or drained"  # The previous worker process had the reason.
-                if exit_.lost == DISCONNECTED:
-                    process.stop = process.stop or "the disconnect timeout expired"
-                exit_ = ends.explained(process, exit_)
-                self.sampler.exited(process, exit_.cpu_s, exit_.peak_mb if exit_.oom == "limit" else 0)
+                exit_ = await self._complete_run(process, exit_)
                 next_ = await self._after(process, exit_)
                 if isinstance(next_, FinalState):
-                    process.report = dataclasses.replace(process.report, over_limit=exit_.oom == "limit" or None)
-                    code = None if process.end or process.stop else exit_.code
-                    await self._finish(process, next_.state, next_.message, code, exit_.ended_ms)
+                    await self._finish_exited(process, next_, exit_)
                     return
-                self._note_restart(process, next_, exit_)
-                await asyncio.to_thread(remove_old_runs, self.layout.attempt(process.ref))
-                await process.unless_terminated(self._pause(next_.after_s))
-                await process.unless_terminated(self._next_run(process, next_))
-            except TerminationRequested:
-                await self._finish_unstarted(process)
-                return
-            except (FetchError, LaunchError) as error:
-                movable = isinstance(error, HostLaunchError) or (isinstance(error, TransientLaunchError) and ends.may_move(process.ref))
-                over = ends.unprepared(process, str(error), movable, await self.health.check_now())
-                await self._finish(process, over.state, over.message)
-                return
+                await self._wait_for_restart(process, next_, exit_)
+                exit_ = None
+        except TerminationRequested:
+            await self._finish_unstarted(process)
+        except (FetchError, LaunchError) as error:
+            await self._finish_unprepared(process, error)
+
+    async def _prepare_run(self, process: ActiveProcess, previous: ShimSpec | Exit | None) -> ShimSpec | Exit:
+        """Wait until a run may start, and reuse the previous run's command if possible. Returns and raises as `_prepare` does."""
+        await self._wait_for_conflicts(process)
+        # An adopted process was assigned before this worker restarted. Since then, the leader may have moved it to another
+        # worker, for example after a reported launch failure. Wait for contact with a leader to avoid starting it twice.
+        if process.adopted:
+            await process.unless_terminated(self.leader_contact.wait())
+        order = previous
+        if not isinstance(order, ShimSpec) or not await process.unless_terminated(self._reuse(process, order)):
+            order = await self._prepare(process)
+        if isinstance(order, ShimSpec) and process.disconnect_timeout_s is not None:
+            timeout = await process.unless_terminated(self._start_disconnect_timeout(process, process.disconnect_timeout_s))
+            order = dataclasses.replace(order, disconnect_timeout=timeout)
+        return order
+
+    async def _complete_run(self, process: ActiveProcess, exit_: Exit) -> Exit:
+        """Wait for a run's remaining processes, and record its stop reason and usage. Return the exit with its explanation."""
+        if exit_.lost or exit_.message:  # Otherwise the shim has seen all processes exit.
+            await self._wait_for_survivors(process)
+        if exit_.killed and process.adopted and process.may_be_repeated:
+            process.stop = process.stop or "the worker was stopped or drained"  # The previous worker process had the reason.
+        if exit_.lost == DISCONNECTED:
+            process.stop = process.stop or "the disconnect timeout expired"
+        exit_ = ends.explained(process, exit_)
+        self.sampler.exited(process, exit_.cpu_s, exit_.peak_mb if exit_.oom == "limit" else 0)
+        return exit_
+
+    async def _wait_for_restart(self, process: ActiveProcess, restart: Restart, exit_: Exit) -> None:
+        """Report a restart, wait for its delay, and record the next run. Raises TerminationRequested."""
+        self._note_restart(process, restart, exit_)
+        await asyncio.to_thread(remove_old_runs, self.layout.attempt(process.ref))
+        await process.unless_terminated(self._pause(restart.after_s))
+        await process.unless_terminated(self._next_run(process, restart))
+
+    async def _finish_exited(self, process: ActiveProcess, final: FinalState, exit_: Exit) -> None:
+        process.report = dataclasses.replace(process.report, over_limit=exit_.oom == "limit" or None)
+        code = None if process.end or process.stop else exit_.code
+        await self._finish(process, final.state, final.message, code, exit_.ended_ms)
+
+    async def _finish_unprepared(self, process: ActiveProcess, error: FetchError | LaunchError) -> None:
+        movable = isinstance(error, HostLaunchError) or (isinstance(error, TransientLaunchError) and ends.may_move(process.ref))
+        final = ends.unprepared(process, str(error), movable, await self.health.check_now())
+        await self._finish(process, final.state, final.message)
 
     async def _start_disconnect_timeout(self, process: ActiveProcess, seconds: float) -> DisconnectTimeout:
         """Wait for a new echo. If the leader has given up the attempt in the meantime, its kill request precedes that echo."""

@@ -65,26 +65,38 @@ def explained(process: ActiveProcess, exit_: Exit) -> Exit:
 
 def after(process: ActiveProcess, exit_: Exit, health_error: str) -> FinalState | Restart:
     """Decide whether a process that has exited is restarted or gets a final state. `health_error` is the host's health error, or ""."""
-    if process.stop and not process.end and (exit_.killed or exit_.lost):
-        # The process ended because of a stop, a drain or its disconnect timeout. KILLED would be wrong, because no user requested a kill.
-        # For a supervised driver, the state RELAUNCHING makes the leader queue the driver again immediately.
-        movable = process.supervise or process.description_lost or process.may_be_repeated
-        state = "RELAUNCHING" if movable else "FAILED" if process.ref.kind == "driver" else "LOST"
-        return FinalState(state, f"{process.stop} ({describe_exit(exit_)})")
-    if exit_.error and health_error and not process.end:
-        return FinalState(_elsewhere(process), f"{health_error}; {exit_.error}")
-    if exit_.error_code == UNWRITABLE and process.supervise and process.report.runs > 1 and not process.end:
-        return Restart(RETRY_S, process.wait_s, exit_.error)
-    if exit_.error_code == UNWRITABLE and not process.end:
-        return FinalState(unstarted(process.ref), exit_.error)
-    if exit_.error and retries_start(process, exit_.error_code in (TRANSIENT, NEVER_STARTED)):
-        return restart(process.wait_s, exit_.error)
+    if not process.end:  # A kill request takes precedence over a stop and over a failed start.
+        if process.stop and (exit_.killed or exit_.lost):
+            return FinalState(_state_after_stop(process), f"{process.stop} ({describe_exit(exit_)})")
+        recovery = _recover_failed_start(process, exit_, health_error)
+        if recovery is not None:
+            return recovery
     next_ = decide(process.ref.kind, process.supervise, process.end, exit_, process.wait_s)
     if process.description_lost and isinstance(next_, FinalState) and next_.state == "FAILED":
         # The driver failed, and its description was lost, so the worker cannot determine whether the driver is supervised.
         # Report RELAUNCHING. The leader changes that state to FAILED if the driver is not supervised.
         return FinalState("RELAUNCHING", next_.message)
     return next_
+
+
+def _state_after_stop(process: ActiveProcess) -> str:
+    """Return the state after a stop, a drain or a disconnect timeout. KILLED would be wrong, because no user requested a kill."""
+    if process.supervise or process.description_lost or process.may_be_repeated:
+        return "RELAUNCHING"  # The leader queues a supervised driver again immediately.
+    return "FAILED" if process.ref.kind == "driver" else "LOST"
+
+
+def _recover_failed_start(process: ActiveProcess, exit_: Exit, health_error: str) -> FinalState | Restart | None:
+    """Return a move to another worker or a local retry. Return None if the process did start, or if its failure is permanent."""
+    if exit_.error and health_error:
+        return FinalState(_elsewhere(process), f"{health_error}; {exit_.error}")
+    if exit_.error_code == UNWRITABLE:
+        if process.supervise and process.report.runs > 1:
+            return Restart(RETRY_S, process.wait_s, exit_.error)
+        return FinalState(unstarted(process.ref), exit_.error)
+    if exit_.error and retries_start(process, exit_.error_code in (TRANSIENT, NEVER_STARTED)):
+        return restart(process.wait_s, exit_.error)
+    return None
 
 
 def _elsewhere(process: ActiveProcess) -> str:

@@ -68,6 +68,7 @@ LAST_READS = 256  # Maximum reads of a pipe after the command has exited. A proc
 LEFTOVER_S = 2.0  # Maximum time from SIGTERM to SIGKILL for descendants that outlive the command.
 SHUTDOWN_HOOKS_S = 35.0  # Minimum time from SIGTERM to SIGKILL for a Python driver's descendants. Hadoop allows a JVM's hook 30 s.
 UNKILLABLE_S = 5.0  # Processes that survive SIGKILL this long are stuck in the kernel. They are listed in the exit message.
+KILL_INTERVAL_S = 0.1  # SIGKILL is repeated at this interval while processes remain.
 LAUNCHER_TIMEOUT_S = 25.0  # Timeout for the launcher's first response. The worker waits 30 s for the shim's (prefork.py).
 DELETING_S = 1.0  # Delay before a deleted log file is recreated, so that a running `rm -r` can finish.
 RESERVED = 4096  # Bytes reserved for exit.json (one disk block).
@@ -432,6 +433,25 @@ class Shim:
 
     def loop(self, wakeup: int) -> None:
         """Copy output and reap children until the command and all its descendants have exited."""
+        poll = self.create_poll(wakeup)
+        while not self.link or self.link.open:
+            self.reap()
+            if self.status is not None:
+                if not self.link and not descendants():
+                    break
+                self.terminate_leftovers(self.status)
+            if self.deadline is not None and time.monotonic() >= self.deadline:
+                if self.kills * KILL_INTERVAL_S > UNKILLABLE_S:
+                    break
+                self.signal_all(signal.SIGKILL)
+                self.kills += 1
+                self.deadline = time.monotonic() + KILL_INTERVAL_S
+            self.handle_events(poll, wakeup)
+        self.reap()
+        self.copy_remaining_output()
+
+    def create_poll(self, wakeup: int) -> select.poll:
+        """Return a poll object for signals, the command's output, the verifier and the launcher."""
         poll = select.poll()
         poll.register(wakeup, select.POLLIN)
         for reader in self.logs:
@@ -440,33 +460,31 @@ class Shim:
             poll.register(self.verifier.listener, select.POLLIN)
         if self.link:
             poll.register(self.link.socket, select.POLLIN)
-        while not self.link or self.link.open:
-            self.reap()
-            if self.status is not None:
-                if not self.link and not descendants():
-                    break
-                if self.deadline is None:  # The command exited on its own, but some descendants are still running.
-                    self.end(self.leftover_timeout_s(self.status))
-                elif self.spared:
-                    self.end(self.deadline - time.monotonic())
-            if self.deadline is not None and time.monotonic() >= self.deadline:
-                if self.kills * 0.1 > UNKILLABLE_S:
-                    break
-                self.signal_all(signal.SIGKILL)
-                self.kills += 1
-                self.deadline = time.monotonic() + 0.1
-            wait = None if self.deadline is None else max(0.0, self.deadline - time.monotonic()) * 1000 + 1
-            for fd, _ in poll.poll(wait):
-                if fd == wakeup:
-                    if signal.SIGTERM in os.read(wakeup, 1024) and not self.kill_requested:
-                        self.handle_kill_request()
-                elif self.link and fd == self.link.socket.fileno():
-                    self.link.receive()
-                elif fd not in self.logs:
-                    self.verifier.ready(fd, poll)
-                elif not self.copy(fd):
-                    poll.unregister(fd)
-        self.reap()
+        return poll
+
+    def handle_events(self, poll: select.poll, wakeup: int) -> None:
+        """Wait for events, at most until the deadline for SIGKILL, and handle them."""
+        wait_ms = None if self.deadline is None else max(0.0, self.deadline - time.monotonic()) * 1000 + 1
+        for fd, _ in poll.poll(wait_ms):
+            if fd == wakeup:
+                if signal.SIGTERM in os.read(wakeup, 1024) and not self.kill_requested:
+                    self.handle_kill_request()
+            elif self.link and fd == self.link.socket.fileno():
+                self.link.receive()
+            elif fd not in self.logs:
+                self.verifier.ready(fd, poll)
+            elif not self.copy(fd):
+                poll.unregister(fd)
+
+    def terminate_leftovers(self, status: int) -> None:
+        """Send SIGTERM to the descendants of a command that has exited with `status`, unless they have already received it."""
+        if self.deadline is None:  # The command exited on its own, but some descendants are still running.
+            self.end(self.leftover_timeout_s(status))
+        elif self.spared:
+            self.end(self.deadline - time.monotonic())
+
+    def copy_remaining_output(self) -> None:
+        """Empty the pipes. The reads are limited, because a surviving process could keep writing."""
         for reader in list(self.logs):
             for _ in range(LAST_READS):
                 if not self.copy(reader):
