@@ -116,11 +116,15 @@ def _read_requirements_file(project: Project, tools: Tools) -> Unlocked:
         problem = f"{project.source_name} has hashes other than SHA-256, which are not verified. Write the file again with SHA-256 hashes."
         project.reject_or_warn(problem, tools.notice)
     groups = _group_options(project)
-    if any(map(_is_editable_url, file.lines)):  # uv rejects such a line, so it reads a corrected copy.
-        original = read_text(project.source)
-        corrected = "\n".join(map(_remove_editable_option, original.split("\n")))
-        return Unlocked(groups, stdin=corrected, declared=file.requirements, fingerprint=file.text)
-    return Unlocked((str(project.source), *groups), declared=file.requirements, fingerprint=file.text)
+    # uv rejects -rFILE and editable URLs, so it reads a corrected copy of such a file.
+    if file.has_attached_values:
+        lines = requirements_file.flatten(project.source)
+    elif any(map(_is_editable_url, file.lines)):
+        lines = read_text(project.source).split("\n")
+    else:
+        return Unlocked((str(project.source), *groups), declared=file.requirements, fingerprint=file.text)
+    corrected = "\n".join(map(_remove_editable_option, lines))
+    return Unlocked(groups, stdin=corrected, declared=file.requirements, fingerprint=file.text)
 
 
 def _is_editable_url(line: requirements_file.Line) -> bool:

@@ -20,6 +20,8 @@ from .documents import read_text
 
 _COMMENT = re.compile(r"(?m)(^|[ \t])#.*")
 _EDITABLE = re.compile(r"^(-e|--editable)[\s=]*")
+#: A short option that its value follows without a space, as in -rFILE.
+_ATTACHED_OPTION = re.compile(r"(?m)^[ \t]*(-[rcefi])(?=[^\s=])")
 _FIRST_OPTION = re.compile(r"^(?=-)|\s(?=--)")
 _NAME_BEFORE_OPERATOR = re.compile(r"(\w[\w.-]*)\s*(\[.*?\])?\s*[<>=!~@(]")
 #: The file name of an archive would also be a valid package name.
@@ -77,6 +79,11 @@ class RequirementsFile:
         return next((line.index_url for line in reversed(self.lines) if line.index_url), "")
 
     @property
+    def has_attached_values(self) -> bool:
+        """Whether an option has the form -rFILE, which pip accepts and uv rejects."""
+        return bool(_ATTACHED_OPTION.search(self.text))
+
+    @property
     def locations(self) -> tuple[str, ...]:
         """All URLs and paths."""
         locations: list[str] = []
@@ -98,6 +105,28 @@ def read(path: Path, parents: frozenset[Path] = frozenset()) -> RequirementsFile
             lines += included.lines
             texts.append(included.text)
     return RequirementsFile(tuple(lines), "\n".join(texts))
+
+
+def flatten(path: Path, parents: frozenset[Path] = frozenset()) -> list[str]:
+    """Return a file's lines with a space after each short option, and with the lines of its local -r files in place of those options.
+
+    Paths that are relative to their file become URLs, so that uv can read the lines from stdin. `parents` is as in `read`.
+    """
+    if path.resolve() in parents:
+        return []
+    texts = []
+    for text in _ATTACHED_OPTION.sub(r"\1 ", normalize(read_text(path))).splitlines():
+        line = parse_line(os.path.expandvars(text.strip()))
+        included = path.parent / line.include
+        if included.is_file() and line.text.startswith(("-r", "--requirement")):
+            texts += flatten(included, parents | {path.resolve()})
+        elif included.is_file():
+            texts.append(f"-c {included.absolute().as_uri()}")
+        elif line.find_links and os.path.exists(path.parent / line.find_links[0]):  # noqa: PTH110 Path.exists raises for a long URL.
+            texts.append(f"-f {(path.parent / line.find_links[0]).absolute().as_uri()}")
+        else:
+            texts.append(text)
+    return texts
 
 
 def normalize(text: str) -> str:

@@ -198,3 +198,24 @@ def test_each_form_of_a_requirement_keeps_its_hashes(tmp_path, text, name, locat
     tree(tmp_path, {"a.txt": "-r my file.txt", "my file.txt": f"{text} \\\r\n\t--hash=sha256:a --hash sha256:b # c".encode("utf-16")})
     line = requirements_file.read(tmp_path / "a.txt").lines[-1]
     assert (line.name, line.location, line.hashes) == (name, location, ("sha256:a", "sha256:b"))
+
+
+@pytest.mark.parametrize("include", ["-rdeps/base.txt", "-r deps/base.txt"])
+def test_short_options_need_no_space_before_their_value(laptop, include):
+    laptop.publish("rates", "1.0", "2.0", index="main")
+    wheel(laptop.root / "deps" / "wheels", "taxes", "1.0")
+    laptop.write(
+        {
+            "requirements.txt": include,
+            "deps/base.txt": f"-i{laptop.url}/main\n-rmore.txt  # a comment\n-climits.txt\n-fwheels",
+            "deps/more.txt": "rates\ntaxes",
+            "deps/limits.txt": "rates<2\nunused==1",
+        }
+    )
+    laptop.send()
+    assert {path.stem for path in laptop.job.parent.rglob("*.dist-info")} == versions_from_pip() == {"rates-1.0", "taxes-1.0"}
+
+
+def test_flattening_ends_at_a_cycle_and_leaves_a_missing_file_for_uv_to_report(tmp_path):
+    tree(tmp_path, {"a.txt": "-rb.txt\n-rmissing.txt", "b.txt": "-ra.txt\nrates"})
+    assert requirements_file.flatten(tmp_path / "a.txt") == ["rates", "-r missing.txt"]
