@@ -6,6 +6,7 @@ The tests run in order on one lab. Users keep the previous release's sparkd and 
 import json
 import os
 import re
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from example_lab import ROOT, bundle_client, bundle_shell, committed_rows, copy_example, run, until
@@ -56,18 +57,18 @@ class Lab:
     def submit(self, *arguments):
         return run(*bundle_shell(self.bundle / "env.sh"), self.previous / ".venv/bin/sparkd", "submit", *arguments, cwd=PROJECT).strip()
 
-    def drain(self, *options):
-        run("podman", "exec", LARGE_HOST, "sparkd", "drain", *options)
-
     def state(self, driver_id):
         return self.client.driver(driver_id)["state"]
 
     def queue_retry(self):
         driver_id = self.submit("--retries", "1", "--cores", LARGE_HOST_CORES, "--", "sh", "-c", FAILS_ONCE)
         until(lambda: self.state(driver_id) == "RUNNING", "the first attempt")
-        self.drain()
-        (self.jobs / "fail").touch()
-        until(lambda: self.state(driver_id) != "RUNNING", "the first attempt to fail")
+        # The playbook returns when the host is idle.
+        with ThreadPoolExecutor() as threads:
+            drain = threads.submit(self.play, "playbooks/drain.yml", "-e", f"drain={LARGE_HOST}", checkout=self.previous)
+            until(lambda: drain.done() or any(worker["state"] == "DECOMMISSIONED" for worker in self.client.workers()), "the drain")
+            (self.jobs / "fail").touch()
+            drain.result()
         return driver_id
 
     def expect_that_the_stream_continues(self):
@@ -109,7 +110,7 @@ def test_work_continues_through_an_upgrade_with_an_unchanged_inventory(lab):
     lab.expect_that_the_stream_continues()
     assert lab.state(lab.retried) == queued
 
-    lab.drain("--undo")
+    lab.play("playbooks/drain.yml", "-e", f"drain={LARGE_HOST} drain_undo=true")
     until(lambda: lab.state(lab.retried) == "FINISHED", "the retry")
     assert lab.client.driver(lab.retried)["attempt"] == 2
     lab.expect_that_a_batch_runs("upgraded")

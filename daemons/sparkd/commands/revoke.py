@@ -9,10 +9,10 @@ from ..core.submitter import HOSTS_SUBJECT
 from .common import Failure, UsageError, add_client, create_client, local_time, parser, plain, print_json, table
 
 EPILOG = """examples:
-  sparkd revoke clients/prod-ada      the token of a client bundle
-  sparkd revoke airflow.token         the token in a file
-  sparkd revoke --id ID               the token with this id, as shown by `sparkd token` and in the audit log
-  sparkd revoke --subject ada         all tokens and browser sessions that ada has now
+  sparkd revoke clients/prod-ada      # the token of a client bundle
+  sparkd revoke airflow.token         # the token in a file
+  sparkd revoke --id ID               # the token with this id, as shown by `sparkd token` and in the audit log
+  sparkd revoke --subject ada         # all tokens and browser sessions that ada has now
 
 No service restarts. A revocation cannot be undone; issue a new token instead.
 With single sign-on, also disable the user at the provider, because a browser session can refresh its token."""
