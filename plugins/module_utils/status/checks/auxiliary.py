@@ -1,0 +1,73 @@
+"""Health rules for the auxiliary services of the catalogue, such as the history server."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import AUXILIARY, Service
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
+    log_command,
+    start_advice,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings, Host
+
+
+def check_services(view: ClusterView, findings: Findings) -> None:
+    """Record the auxiliary services that are not running. The findings about event logs follow those about the history server."""
+    for service in AUXILIARY:
+        _check_main_unit(view.hosts, findings, service)
+        if service.name == "history":
+            _check_event_logs(view, findings)
+
+
+def _check_main_unit(hosts: Sequence[Host], findings: Findings, service: Service) -> None:
+    """Record the hosts on which a service's main unit is not active."""
+    what = "external shuffle service" if service.name == "shuffle" else service.title
+    for host in hosts:
+        unit = host.units.get(service.unit)
+        if unit and unit["active"] != "active":
+            message = f"the {what} on {host.name} is not running ({host.describe_unit(service.unit)})"
+            log = log_command(host, service.unit.partition(".")[0])
+            fix = f"start the service: ansible-playbook playbooks/start.yml; check the log: {log}"
+            findings.problem(f"{service.name}_down", host.name, message, fix)
+
+
+def _check_event_logs(view: ClusterView, findings: Findings) -> None:
+    """Record the hosts on which applications cannot write event logs."""
+    directory = view.cluster.event_log_dir
+    for host in view.hosts:
+        event_log = host.part("event_log")
+        if not event_log:
+            continue
+        mounted = event_log["here"]
+        enabled = event_log["on"]
+        if enabled and not mounted:
+            findings.problem(
+                "event_logs_lost",
+                host.name,
+                f"applications cannot start on {host.name} because the event log directory {directory} is not mounted",
+                "mount the directory, or run site.yml to disable event logs on this host",
+            )
+        elif not mounted:
+            findings.notes.append(f"event logs are off on {host.name}: {directory} is not mounted there; mount it, then run site.yml")
+        elif not enabled:
+            findings.notes.append(f"event logs are off on {host.name} although {directory} is mounted; run site.yml to enable them")
+
+
+def check_connect(view: ClusterView, findings: Findings) -> None:
+    """Record the Connect servers that cannot open a session, or that do not require the token of a secure cluster."""
+    for host in view.hosts:
+        server = host.part("connect")
+        if host.units.get("spark-connect.service", {}).get("active") != "active":
+            continue
+        if host.units.get("spark-connect-tls.service", {}).get("active", "active") != "active":
+            message = f"the Connect server's TLS proxy on {host.name} is not running ({host.describe_unit('spark-connect-tls.service')})"
+            log = log_command(host, "spark-connect-tls")
+            fix = f"run: ansible {host.name} -b -a 'systemctl start spark-connect-tls'; check the log: {log}"
+            findings.problem("connect_not_ready", host.name, message, fix)
+        elif server.get("error"):
+            message = f"the Connect server on {host.name} cannot open a session: {server['error']}"
+            findings.problem("connect_not_ready", host.name, message, start_advice(host, "spark-connect"))
+        elif server.get("open"):
+            message = f"cluster_secure is true, but the Connect server on {host.name} accepts unauthenticated requests"
+            findings.problem("not_secure", host.name, message, "run ansible-playbook site.yml")

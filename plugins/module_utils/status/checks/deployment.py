@@ -1,0 +1,103 @@
+"""Health rules for differences between the hosts and the state that site.yml deploys."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import restart_effect
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.runtimes import MIXED_VERSION_EFFECTS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
+    abbreviate,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings
+
+#: The values of UnitFileState with which a unit does not start at boot.
+NOT_AT_BOOT = ("disabled", "enabled-runtime", "masked")
+
+
+def check_implementations(view: ClusterView, findings: Findings) -> None:
+    """Record masters and workers of the wrong daemon implementation, which cannot be part of this cluster."""
+    for host in view.hosts:
+        for name, unit in host.units.items():
+            kind = unit.get("daemons") or view.cluster.daemons
+            if kind != view.cluster.daemons:
+                findings.problem(
+                    "other_daemons",
+                    host.name,
+                    f"{name} on {host.name} runs the {kind} daemon, but spark_daemons is {view.cluster.daemons}",
+                    "run ansible-playbook site.yml to replace the daemon",
+                )
+
+
+def check_enabled(view: ClusterView, findings: Findings) -> None:
+    """Record the running services that would not start after a reboot. spark-latchkeeper is exempt, because the master starts it."""
+    for host in view.hosts:
+        for name, unit in host.units.items():
+            if name != "spark-latchkeeper.service" and unit["active"] == "active" and unit.get("enabled") in NOT_AT_BOOT:
+                message = f"{name} on {host.name} is {unit['enabled']}, so it will not start after a reboot"
+                findings.problem("unit_disabled", host.name, message, "run ansible-playbook site.yml to enable the unit")
+
+
+def check_verification(view: ClusterView, findings: Findings) -> None:
+    """Record the hosts whose last verification by site.yml failed."""
+    for host in view.hosts:
+        if problems := (host.probe or {}).get("verification"):
+            fix = f"{' '.join(problems)}\n    Then verify the host again: ansible-playbook site.yml --tags verify_run"
+            findings.problem("verification_failed", host.name, f"the last verification of {host.name} failed", fix)
+
+
+def check_versions(view: ClusterView, findings: Findings) -> None:
+    """Warn if hosts have different versions of Python or Java.
+
+    This does not make the cluster unhealthy, because operating systems are upgraded host by host.
+    """
+    for runtime, effect in MIXED_VERSION_EFFECTS.items():
+        versions: dict[str, list[str]] = {}
+        for name, probe in view.probes.items():
+            if probe.get(runtime):
+                versions.setdefault(probe[runtime], []).append(name)
+        if len(versions) > 1:
+            listing = "; ".join(f"{version} on {abbreviate(names)}" for version, names in sorted(versions.items()))
+            findings.warnings.append(
+                f"the hosts have different {runtime.capitalize()} versions ({listing}). {effect} "
+                f"Set {runtime}_version, or finish the operating system upgrade"
+            )
+
+
+def check_replaced_java(view: ClusterView, findings: Findings) -> None:
+    """Warn about each service that started before its Java was updated."""
+    for unit, names in _hosts_by_unit(view.probes, "replaced_java").items():
+        sentences = (
+            f"{unit} on {abbreviate(names)} still runs a Java that has been replaced.",
+            restart_effect(unit),
+            "To restart the service, run ansible-playbook site.yml",
+        )
+        findings.warnings.append(" ".join(filter(None, sentences)))
+
+
+def check_class_archives(view: ClusterView, findings: Findings) -> None:
+    """Warn about the hosts whose class data archive is stale."""
+    stale = [name for name, probe in view.probes.items() if probe.get("stale_archive")]
+    if stale:
+        findings.warnings.append(
+            f"jobs start more slowly on {abbreviate(stale)}, because Java or Spark's jars have changed since the class data archive "
+            "was built. Run ansible-playbook site.yml"
+        )
+
+
+def check_pending_restarts(view: ClusterView, findings: Findings) -> None:
+    """Warn about the services that started before their configuration changed."""
+    outdated = _hosts_by_unit(view.probes, "outdated")
+    if outdated:
+        listing = "; ".join(f"{unit} on {abbreviate(names)}" for unit, names in outdated.items())
+        findings.warnings.append(f"restarts are pending, because the configuration has changed: {listing}. Run ansible-playbook site.yml")
+
+
+def _hosts_by_unit(probes: Mapping[str, Mapping[str, Any]], key: str) -> dict[str, list[str]]:
+    """Return the hosts whose probe lists each unit under `key`."""
+    hosts: dict[str, list[str]] = {}
+    for name, probe in probes.items():
+        for unit in probe.get(key, ()):
+            hosts.setdefault(unit, []).append(name)
+    return hosts

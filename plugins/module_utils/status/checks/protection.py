@@ -1,0 +1,53 @@
+"""Health rules for the cluster's security settings."""
+
+from __future__ import annotations
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
+    abbreviate,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings, Problem
+
+
+def check_security(view: ClusterView, findings: Findings) -> None:
+    """Record expiring certificates and unprotected services, or the hosts that are still secure although the inventory is not."""
+    if view.cluster.secure:
+        for problem in security.problems(view.probes, view.now_s):
+            findings.problem(*problem)
+        findings.warnings += security.expiry_warnings(view.probes, view.now_s)
+        findings.warnings += security.rotation_warnings(
+            view.probes, view.cluster.recovery_mode == "ZOOKEEPER" and not view.cluster.zookeeper_tls
+        )
+        if view.cluster.new_credentials:
+            findings.warnings.append(
+                "the security settings have changed. Write the client bundles again with ansible-playbook playbooks/client.yml, and "
+                "Prometheus's credentials with ansible-playbook playbooks/monitoring.yml"
+            )
+    elif secured := [name for name, probe in view.probes.items() if probe.get("certificates")]:
+        findings.warnings.append(
+            f"cluster_secure is false, but there are certificates on {abbreviate(secured)}, so services that require TLS may appear "
+            "to be down. Set cluster_secure: true, or run site.yml to turn security off"
+        )
+
+
+def check_missing_variable(view: ClusterView, findings: Findings) -> None:
+    """Record the first security variable that the run lacks. Probes without credentials fail, so their findings are removed."""
+    for host in view.hosts:
+        if not host.probe:
+            continue
+        deployed = security.protections(host.probe.get("certificates", ()))
+        name = security.forgotten(deployed, host.unset, view.cluster.secure)
+        if name:
+            if not view.cluster.secure:
+                findings.keep_only_lost_hosts()
+            message = f"{name} is not set, but the cluster was deployed with {name}: true"
+            findings.problems.insert(0, Problem("variable_missing", "", message, security.SET_EXPLICITLY.format(name)))
+            return
+
+
+def check_unfinished_switch(view: ClusterView, findings: Findings) -> None:
+    """Record an interrupted change of the security settings, and remove the findings that it causes."""
+    if any(probe.get("switching") for probe in view.probes.values()):
+        findings.keep_only_lost_hosts()
+        fix = "unless site.yml is still running, run it again: ansible-playbook site.yml. Repeat the -e options of the interrupted run"
+        findings.problems.insert(0, Problem("switch_unfinished", "", "a change of the security settings is unfinished", fix))

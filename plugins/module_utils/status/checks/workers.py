@@ -1,0 +1,106 @@
+"""Health rules for the workers."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import as_variables
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
+    access_error,
+    log_command,
+    reset_command,
+    start_advice,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings, Host
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network import WORKER
+
+#: Matches the systemd status text of a sparkd worker that rejects the leader because their cluster ids differ.
+#: The pattern also matches the wording of older releases, which may still be running.
+OTHER_CLUSTER = re.compile(r"(?:leads|is the leader of) cluster (?P<leader>\S+), but this worker belongs to (?:cluster )?(?P<worker>\S+)")
+
+
+def check_each_worker(view: ClusterView, findings: Findings) -> None:
+    """Record the workers that are drained, do not respond, are not registered, or are excluded from scheduling."""
+    for host in view.members(WORKER):
+        worker = host.part("worker")
+        if view.in_maintenance(host):
+            _note_maintenance(host, findings)
+        elif host.probe is None:
+            continue  # The host was already reported as unreachable.
+        elif "id" not in worker:
+            findings.problem(
+                "worker_down",
+                host.name,
+                f"the worker on {host.name} does not respond ({host.describe_unit('spark-worker.service')}){access_error(worker)}",
+                start_advice(host, "spark-worker"),
+            )
+        elif worker["id"] in view.alive_workers:
+            _check_exclusion(host, view.alive_workers[worker["id"]], findings)
+        elif view.leader:
+            _record_unregistered(view, host, view.leader, findings)
+
+
+def _note_maintenance(host: Host, findings: Findings) -> None:
+    cores_used = host.part("worker").get("cores_used")
+    usage = f", {cores_used} of its cores are still in use" if cores_used else ""
+    resume = f"ansible-playbook playbooks/drain.yml -e drain={host.name} -e drain_undo=true"
+    findings.notes.append(f"the worker on {host.name} is out for maintenance{usage}; to resume it, run {resume}")
+
+
+def _check_exclusion(host: Host, listed: Mapping[str, Any], findings: Findings) -> None:
+    """Record a worker that is excluded from scheduling. ``listed`` is the leader's entry for the worker."""
+    reason = listed.get("set_aside")
+    if not reason:
+        return
+    if "scratch directory" in reason and (host.probe or {}).get("missing_disks"):
+        findings.warnings.append(f"the worker on {host.name} gets no work, because it has no scratch disk")
+    else:
+        findings.problem(
+            "worker_set_aside",
+            host.name,
+            f"the worker on {host.name} is excluded from scheduling: {as_variables(reason)}",
+            "fix the cause. The worker gets new work within 5 minutes, or immediately after `systemctl restart spark-worker`, "
+            "which does not affect running drivers or executors; "
+            f"check the log: {log_command(host, 'spark-worker')}",
+        )
+
+
+def _record_unregistered(view: ClusterView, host: Host, leader: Host, findings: Findings) -> None:
+    """Record why the leader does not list a running worker as ALIVE."""
+    if other := OTHER_CLUSTER.search(host.units.get("spark-worker.service", {}).get("says", "")):
+        findings.problem(
+            "worker_other_cluster",
+            host.name,
+            f"the worker on {host.name} belongs to cluster {other['worker']} and rejects the leader of cluster {other['leader']}",
+            f"the worker cannot register until the cluster ids match. If the store lost cluster {other['worker']}, restore a backup: "
+            "ansible-playbook playbooks/restore.yml -e restore_from=FILE. Otherwise reset the worker, which kills its drivers and "
+            f"executors: {reset_command(host.name, view.cluster.spark_user, view.cluster.work_dir)}",
+        )
+    elif view.listed_worker(host).get("state") == "DECOMMISSIONED":
+        findings.problem(
+            "worker_decommissioned",
+            host.name,
+            f"the worker on {host.name} is decommissioned and accepts no new work",
+            "when its executors and drivers have finished, restart the worker: "
+            f"ansible {host.name} -b -a 'systemctl restart spark-worker' (or reboot the host)",
+        )
+    else:
+        findings.problem(
+            "worker_missing",
+            host.name,
+            f"the worker on {host.name} is running, but the leader {leader.name} does not list it as ALIVE",
+            f"the worker retries its registration within 15 s; if it stays missing, check the log: {log_command(host, 'spark-worker')}",
+        )
+
+
+def check_unknown_workers(view: ClusterView, findings: Findings) -> None:
+    """Note the ALIVE workers that run on no inventory host. This rule needs a probe result from every worker host."""
+    hosts = view.members(WORKER)
+    if not view.covers(WORKER) or any(host.probe is None for host in hosts):
+        return
+    running_ids = {host.part("worker").get("id", "") for host in hosts}
+    for worker_id in view.alive_workers:
+        if worker_id not in running_ids:
+            findings.notes.append(f"the leader lists a worker that is not in the inventory or is no longer running: {worker_id}")

@@ -1,0 +1,82 @@
+"""Health rules for the ZooKeeper ensemble."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.ensemble import (
+    Ensemble,
+    external_ensemble,
+    managed_ensemble,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
+    start_advice,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network import ZOOKEEPER
+
+
+def check_managed_ensemble(view: ClusterView, findings: Findings) -> None:
+    """Record the inventory's servers that are not serving. Also check the quorum, unless --limit excludes a server."""
+    if view.cluster.external:
+        return
+    for host in view.members(ZOOKEEPER):
+        response = host.part("zookeeper")
+        if host.probe is not None and not response.get("serving"):
+            unit = host.describe_unit("zookeeper.service")
+            message = f"the ZooKeeper server on {host.name} is not serving requests ({unit}): {_reason(response)}"
+            findings.problem("zookeeper_down", host.name, message, start_advice(host, "zookeeper"))
+    ensemble = managed_ensemble(view)
+    if ensemble:
+        _check_quorum(ensemble, findings, "start the missing servers: ansible-playbook playbooks/start.yml")
+
+
+def check_external_ensemble(view: ClusterView, findings: Findings) -> None:
+    """Check the servers and the quorum of an external ensemble, provided that it allows the four-letter command srvr."""
+    if not view.cluster.external:
+        return
+    ensemble = external_ensemble(view)
+    if ensemble is None:
+        findings.notes.append(
+            "the external ensemble was not checked because it does not allow srvr (add srvr to its 4lw.commands.whitelist)"
+        )
+        return
+    fix = "contact the ensemble's administrator"
+    for endpoint, response in ensemble.responses.items():
+        if not response["serving"]:
+            message = f"the external ZooKeeper server {endpoint} is not serving requests: {_reason(response)}"
+            findings.problem("zookeeper_down", "", message, fix)
+    _check_quorum(ensemble, findings, fix)
+
+
+def _check_quorum(ensemble: Ensemble, findings: Findings, no_quorum_fix: str) -> None:
+    """Record a lost quorum, several leaders, or followers that are not in sync."""
+    leaders = ensemble.leaders
+    synced = ensemble.synced_followers
+    if not ensemble.has_quorum:
+        findings.problem(
+            "zookeeper_no_quorum",
+            "",
+            f"the ensemble has no quorum: {ensemble.serving} of {ensemble.size} servers are serving, and {ensemble.majority} are required",
+            no_quorum_fix,
+        )
+    elif len(leaders) > 1:
+        findings.problem(
+            "zookeeper_split",
+            "",
+            f"{len(leaders)} ZooKeeper servers claim to be the leader: {', '.join(leaders)}",
+            "compare the server.N lines in /etc/zookeeper/zoo.cfg on these hosts; ansible-playbook site.yml makes them identical",
+        )
+    elif synced is not None and ensemble.serving == ensemble.size and synced < ensemble.size - 1:
+        findings.problem(
+            "zookeeper_unsynced",
+            leaders[0],
+            f"{synced} of {ensemble.size - 1} followers are in sync with the ensemble's leader {leaders[0]}",
+            "wait until the other followers have caught up, then check the status again",
+        )
+
+
+def _reason(response: Mapping[str, Any]) -> str:
+    """Return the cause of a failed query without the endpoint and the command, which the caller's message already has."""
+    return str(response.get("error") or "not queried").rpartition("command srvr: ")[2]

@@ -1,0 +1,168 @@
+"""The input and the output of the health rules."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network import MASTER, WORKER
+
+
+@dataclass(frozen=True)
+class Host:
+    """An inventory host with its groups and its probe result. If the probe failed, ``probe`` is None and ``error`` has the reason.
+
+    ``address`` is the name under which the leader lists the host's worker. ``asked`` is false if --limit excludes the host.
+    ``unset`` has the variables of security.PROTECTIONS that the run does not set for the host.
+    """
+
+    name: str
+    groups: frozenset[str]
+    probe: Mapping[str, Any] | None = None
+    error: str = ""
+    address: str = ""
+    asked: bool = True
+    unset: frozenset[str] = frozenset()
+
+    def part(self, name: str) -> Mapping[str, Any]:
+        """Return one part of the probe result, or an empty mapping if the host is unreachable or was not probed."""
+        return (self.probe or {}).get(name) or {}
+
+    @property
+    def units(self) -> Mapping[str, Any]:
+        """The state of each systemd unit, by name."""
+        return self.part("units")
+
+    def describe_unit(self, name: str) -> str:
+        """Return a human-readable description of a unit's state."""
+        unit = self.units.get(name)
+        if not unit:
+            return f"{name}: state unknown"
+        if unit["load"] == "not-found":
+            return f"{name} is not installed"
+        return f"{name} is {unit['active']} ({unit['sub']})"
+
+
+@dataclass(frozen=True)
+class Cluster:
+    """The cluster's settings from the inventory. ``external`` is the number of servers in an external ZooKeeper ensemble.
+
+    ``password_file`` is the file on the masters with the generated password of the user admin, or empty if the inventory defines the users.
+    ``new_credentials`` is true if this playbook run has changed settings or credentials that clients need.
+    """
+
+    name: str
+    daemons: str
+    spark_version: str
+    recovery_mode: str
+    master_url: str
+    external: int = 0
+    history_url: str = ""
+    event_log_dir: str = ""
+    spark_user: str = "spark"
+    work_dir: str = "/var/lib/spark/work"
+    secure: bool = False
+    ca_file: str = ""
+    password_file: str = ""
+    zookeeper_tls: bool = False
+    new_credentials: bool = False
+
+
+@dataclass(frozen=True)
+class ClusterView:
+    """The inventory with its probe results, and the facts that several rules derive from them. ``now_s`` is the Unix time."""
+
+    cluster: Cluster
+    inventory: Sequence[Host]
+    now_s: float
+
+    @cached_property
+    def hosts(self) -> list[Host]:
+        """The hosts to evaluate, which are all hosts that --limit does not exclude."""
+        return [host for host in self.inventory if host.asked]
+
+    @cached_property
+    def probes(self) -> dict[str, Mapping[str, Any]]:
+        """The probe result of each reachable host, by name."""
+        return {host.name: host.probe for host in self.hosts if host.probe}
+
+    def members(self, group: str) -> list[Host]:
+        """Return the hosts to evaluate in an inventory group."""
+        return [host for host in self.hosts if group in host.groups]
+
+    def covers(self, group: str) -> bool:
+        """Return whether --limit excludes no host of an inventory group."""
+        return all(host.asked for host in self.inventory if group in host.groups)
+
+    def masters_with_status(self, status: str) -> list[Host]:
+        """Return the hosts whose master reports a status, such as ALIVE."""
+        return [host for host in self.members(MASTER) if host.part("master").get("status") == status]
+
+    @cached_property
+    def leader(self) -> Host | None:
+        """The host of the ALIVE master, or None unless there is exactly one."""
+        alive = self.masters_with_status("ALIVE")
+        return alive[0] if len(alive) == 1 else None
+
+    @property
+    def ready_standbys(self) -> list[Host]:
+        """The hosts whose master can take over."""
+        return [host for host in self.masters_with_status("STANDBY") if not host.part("master").get("not_ready")]
+
+    @property
+    def leader_state(self) -> Mapping[str, Any]:
+        """The leader's response, or an empty mapping if there is no leader."""
+        return self.leader.part("master") if self.leader else {}
+
+    @cached_property
+    def listed_workers(self) -> dict[str, Mapping[str, Any]]:
+        """The workers that the leader lists in any state, by id."""
+        return {worker["id"]: worker for worker in self.leader_state.get("workers", [])}
+
+    @cached_property
+    def alive_workers(self) -> dict[str, Mapping[str, Any]]:
+        """The workers that the leader lists as ALIVE, by id."""
+        return {worker["id"]: worker for worker in self.leader_state.get("workers", []) if worker["state"] == "ALIVE"}
+
+    def listed_worker(self, host: Host) -> Mapping[str, Any]:
+        """Return the leader's entry for the worker that runs on a host, or an empty mapping."""
+        return self.listed_workers.get(host.part("worker").get("id", ""), {})
+
+    def in_maintenance(self, host: Host) -> bool:
+        """Return whether a host's worker is drained. An unreachable host counts only if it runs no other service."""
+        if "id" in host.part("worker"):
+            return bool(self.listed_worker(host).get("drained"))
+        if host.probe is None and host.groups != {WORKER}:
+            return False
+        # A worker that was stopped for maintenance reports no id, so it is matched by its host.
+        return any(worker.get("drained") and worker["host"] in (host.name, host.address) for worker in self.listed_workers.values())
+
+
+@dataclass(frozen=True)
+class Problem:
+    """A health problem and its fix. ``host`` is empty if the problem concerns the complete cluster."""
+
+    code: str
+    host: str
+    message: str
+    fix: str
+
+
+@dataclass
+class Findings:
+    """The results of the rules so far. Only problems make the cluster unhealthy."""
+
+    problems: list[Problem] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+
+    def problem(self, code: str, host: str, message: str, fix: str) -> None:
+        """Record a problem."""
+        self.problems.append(Problem(code, host, message, fix))
+
+    def keep_only_lost_hosts(self) -> None:
+        """Discard all warnings, and all problems except unreachable hosts."""
+        self.problems = [problem for problem in self.problems if problem.code == "host_lost"]
+        self.warnings.clear()
