@@ -9,6 +9,7 @@ import socket
 import ssl
 import subprocess
 import time
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -216,38 +217,59 @@ def configured_path(config: str, key: str) -> Path | None:
     return Path(re.sub(r"(?:\\u[0-9a-f]{4})+", lambda found: bytes.fromhex(found[0].replace("\\u", "")).decode("utf-16-be"), match[1]))
 
 
+def find_removed_servers(lines: Iterable[str], members: list[str]) -> list[str]:
+    """Return the hosts of the zoo.cfg server entries that are no longer in the inventory, but still accept connections."""
+    if not members:
+        return []
+    # Compare resolved IP addresses as well as names, so that a host that was only renamed, or is now listed by IP address, does not
+    # count as removed.
+    known = set(members) | {address for name in members for address in addresses_of(name)}
+    hosts = {line: line.partition(":")[0] for line in lines}
+    removed = [line for line, host in hosts.items() if known.isdisjoint({host, *addresses_of(host)})]
+    with ThreadPoolExecutor(max_workers=max(1, len(removed))) as pool:
+        return [hosts[line] for line, is_running in zip(removed, pool.map(answers, removed), strict=True) if is_running]
+
+
+def find_old_data_dir(former: Path, desired: Path) -> str:
+    """Return the former data directory if only that directory contains data, or else an empty string."""
+    return str(former) if former != desired and not has_data(desired) and has_data(former) else ""
+
+
+def find_old_log_dir(former: Path, desired: Path) -> str:
+    """Return the former log directory if only that directory contains transaction logs, or else an empty string."""
+    return str(former) if former != desired and has_logs(former) and not has_logs(desired) else ""
+
+
+def missed_renewal(unit: str, line: str) -> bool:
+    """Return whether the running server of a zoo.cfg entry presents an expired certificate, although the files have been renewed."""
+    renewed = is_outdated(unit) and all(certificate["not_after"] > time.time() for certificate in certificates())
+    return renewed and presents_expired_certificate(line)
+
+
 def look(params: dict[str, Any]) -> dict[str, Any]:
     """Return the host's ZooKeeper state. Raises StateError."""
-    data_dir = Path(params["data_dir"])
     states = unit_states(params["unit"])
     running = states.get("ActiveState") in ("active", "reloading")
-    on_disk = read(Path(params["config"]))
-    text = (read(Path(params["running_config"])) or on_disk) if running else on_disk
-    servers = parse_servers(text)
-    former = configured_path(text, "dataDir") or data_dir
-    known = set(params["addresses"])
-    their_addresses = {address for name in known for address in addresses_of(name)}
-    # Find the servers in zoo.cfg that are no longer in the inventory. Compare resolved IP addresses as well as names, so that a host
-    # that was only renamed, or is now listed by IP address, does not count as removed.
-    gone = [
-        line for line in servers.values() if known and not {host := line.split(":", 1)[0], *addresses_of(host)} & (known | their_addresses)
-    ]
-    with ThreadPoolExecutor(max_workers=max(1, len(gone))) as pool:
-        strangers = [line.split(":", 1)[0] for line, there in zip(gone, pool.map(answers, gone), strict=True) if there]
-    mine = has_data(data_dir)
-    former_logs, logs = configured_path(text, "dataLogDir") or former, Path(params["log_dir"] or data_dir)
-    renewed = running and is_outdated(params["unit"]) and all(each["not_after"] > time.time() for each in certificates())
+    config = read(Path(params["config"]))
+    if running:
+        config = read(Path(params["running_config"])) or config
+    servers = parse_servers(config)
+    data_dir = Path(params["data_dir"])
+    log_dir = Path(params["log_dir"] or data_dir)
+    former_data_dir = configured_path(config, "dataDir") or data_dir
+    former_log_dir = configured_path(config, "dataLogDir") or former_data_dir
+    myid = kept_id(data_dir)
     return {
-        "myid": kept_id(data_dir),
-        "has_data": mine,
-        "old_data_dir": str(former) if former != data_dir and not mine and has_data(former) else "",
-        "old_log_dir": str(former_logs) if former_logs != logs and has_logs(former_logs) and not has_logs(logs) else "",
+        "myid": myid,
+        "has_data": has_data(data_dir),
+        "old_data_dir": find_old_data_dir(former_data_dir, data_dir),
+        "old_log_dir": find_old_log_dir(former_log_dir, log_dir),
         "ours": made_here(states.get("FragmentPath", "")),
         "running": running,
         "moved": moved(int(states.get("MainPID") or 0), params["name"]) if running and params["name"] else "",
-        "expired": renewed and presents_expired_certificate(servers.get(kept_id(data_dir), "")),
+        "expired": running and missed_renewal(params["unit"], servers.get(myid, "")),
         "servers": {str(number): line for number, line in servers.items()},
-        "strangers": strangers,
+        "strangers": find_removed_servers(servers.values(), params["addresses"]),
     }
 
 

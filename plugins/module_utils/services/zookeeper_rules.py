@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any
 
 MIN_ID, MAX_ID = 1, 255  # The server id is the top byte of a session id (org.apache.zookeeper.server.quorum.QuorumPeer).
@@ -138,6 +139,31 @@ def plan(servers: Mapping[int, str], members: Mapping[str, Mapping[str, Any]]) -
 
     Raises RuleError if the change could overwrite or abandon data.
     """
+    _reject_abandoned_data(members)
+    old = [host for host, seen in members.items() if seen.get("has_data")]
+    fresh = [host for host in members if host not in old]
+    if not old:
+        return {"switch": False, "old": [], "first": fresh, "rest": [], "why": "a new ensemble"}
+    _reject_outsiders(old, members)
+    first = fresh[: max(0, _majority(len(servers)) - len(old))]
+    switch = any(_needs_joint_restart(members[host], servers) for host in old)
+    former_servers = _former_servers(old, members)
+    missing = _unreached_servers(former_servers, servers, members)
+    if missing and (first or (switch and len(old) < _majority(len(former_servers)))):
+        raise RuleError(
+            f"The ensemble member {name_list(missing)} is unreachable, and changing the membership without it could lose data. "
+            "Make it reachable first."
+        )
+    why = f"{name_list(old)} hold{'s' if len(old) == 1 else ''} the data"
+    return {"switch": switch, "old": old, "first": first, "rest": fresh[len(first) :], "why": why}
+
+
+def _majority(size: int) -> int:
+    return size // 2 + 1
+
+
+def _reject_abandoned_data(members: Mapping[str, Mapping[str, Any]]) -> None:
+    """Raise RuleError if a member's data or transaction logs are still in a previous directory."""
     for host, seen in members.items():
         if seen.get("old_data_dir"):
             raise RuleError(
@@ -151,10 +177,10 @@ def plan(servers: Mapping[int, str], members: Mapping[str, Mapping[str, Any]]) -
                 f"leader, but running jobs continue), move {seen['old_log_dir']}/version-2/log.* on each host to version-2 in the new "
                 "directory as the ZooKeeper user, and run the playbook site again."
             )
-    old = [host for host, seen in members.items() if seen.get("has_data")]
-    fresh = [host for host in members if host not in old]
-    if not old:
-        return {"switch": False, "old": [], "first": fresh, "rest": [], "why": "a new ensemble"}
+
+
+def _reject_outsiders(old: Sequence[str], members: Mapping[str, Mapping[str, Any]]) -> None:
+    """Raise RuleError if a removed server still runs, or if a host has the data of another ensemble."""
     strangers = sorted({line for host in old for line in members[host].get("strangers") or []})
     if strangers:
         raise RuleError(
@@ -167,21 +193,22 @@ def plan(servers: Mapping[int, str], members: Mapping[str, Mapping[str, Any]]) -
             f"{name_list(aliens)} has ZooKeeper data but is not in the other members' server lists. If it joined, it could "
             "overwrite their data. Move version-2 and myid out of its zookeeper_data_dir and run again."
         )
-    before = {line for host in old for line in _lines(members[host]).values()}
-    continuing = before & set(servers.values())
-    reached = {servers[number] for number in servers if number in {int(members[host]["id"]) for host in old}}
-    missing = sorted(continuing - reached - {servers[int(members[host]["id"])] for host in fresh})
-    first = fresh[: max(0, len(servers) // 2 + 1 - len(old))]
-    # `switch` means that all servers must restart together. That is necessary if a running server has an outdated server list, or
-    # listens on an outdated address that the restarted servers could not reach.
-    switch = any(members[host].get("running") and (members[host].get("moved") or _lines(members[host]) != dict(servers)) for host in old)
-    if missing and (first or (switch and len(old) < len(before) // 2 + 1)):
-        raise RuleError(
-            f"The ensemble member {name_list(missing)} is unreachable, and changing the membership without it could lose data. "
-            "Make it reachable first."
-        )
-    why = f"{name_list(old)} hold{'s' if len(old) == 1 else ''} the data"
-    return {"switch": switch, "old": old, "first": first, "rest": fresh[len(first) :], "why": why}
+
+
+def _needs_joint_restart(member: Mapping[str, Any], servers: Mapping[int, str]) -> bool:
+    """Return whether a running server has an outdated server list, or an outdated address that restarted servers could not reach."""
+    return bool(member.get("running") and (member.get("moved") or _lines(member) != dict(servers)))
+
+
+def _former_servers(old: Sequence[str], members: Mapping[str, Mapping[str, Any]]) -> set[str]:
+    """Return every entry in the server lists of the hosts that have data."""
+    return {line for host in old for line in _lines(members[host]).values()}
+
+
+def _unreached_servers(former_servers: set[str], servers: Mapping[int, str], members: Mapping[str, Mapping[str, Any]]) -> list[str]:
+    """Return the servers that stay in the ensemble, but whose hosts were not reached."""
+    reached = {servers.get(int(member["id"])) for member in members.values()}
+    return sorted(former_servers.intersection(servers.values()) - reached)
 
 
 def _lines(seen: Mapping[str, Any]) -> dict[int, str]:
@@ -200,6 +227,82 @@ def _alien(host: str, old: Sequence[str], members: Mapping[str, Mapping[str, Any
     return bool(others) and naming <= len(others) - naming
 
 
+@dataclass(frozen=True)
+class _Ensemble:
+    """The result of zookeeper_health for every member, by host."""
+
+    states: Mapping[str, Mapping[str, Any]]
+
+    def hosts_in(self, *states: str) -> list[str]:
+        return [host for host, result in self.states.items() if result.get("state") in states]
+
+    @property
+    def size(self) -> int:
+        return len(self.states)
+
+    @property
+    def leaders(self) -> list[str]:
+        return self.hosts_in("leader", "standalone")
+
+    @property
+    def leader(self) -> str:
+        """The leader, or an empty string unless there is exactly one."""
+        return self.leaders[0] if len(self.leaders) == 1 else ""
+
+    @property
+    def followers(self) -> list[str]:
+        return self.hosts_in("follower")
+
+    @property
+    def lost(self) -> list[str]:
+        return [host for host, result in self.states.items() if result.get("state") not in SERVING]
+
+    @property
+    def unreplicated(self) -> list[str]:
+        """The hosts that run standalone although the ensemble has other members."""
+        return self.hosts_in("standalone") if self.size > 1 else []
+
+    @property
+    def synced(self) -> int:
+        return int(self.states[self.leader].get("synced_followers") or 0) if self.leader else 0
+
+    @property
+    def has_quorum(self) -> bool:
+        return bool(self.leader) and 1 + len(self.followers) >= _majority(self.size) and not self.unreplicated
+
+    def describe_problem(self) -> str:
+        """Return the most serious problem, or an empty string."""
+        if not self.states:
+            return "the ensemble has no members"
+        if self.unreplicated:
+            names = name_list(self.unreplicated)
+            return f"{names} runs standalone, although the ensemble has {self.size} members, so its data is not replicated"
+        if len(self.leaders) > 1:
+            return f"{name_list(self.leaders)} are all leaders, so the servers form separate ensembles"
+        if not self.leaders:
+            cause = f": {self._describe_lost()}" if self.lost else ", an election is under way"
+            return f"none of the {self.size} members is the leader{cause}"
+        if self.lost:
+            needed = "" if self.has_quorum else f"; {_majority(self.size)} are needed"
+            return f"{self.leader} leads, but {len(self.lost)} of {self.size} members are not serving: {self._describe_lost()}{needed}"
+        if self.synced < len(self.followers):
+            return f"{self.leader} leads, but only {self.synced} of {len(self.followers)} followers are in sync"
+        return ""
+
+    def describe_roles(self) -> str:
+        if self.size == 1:
+            return f"{self.leader} is the only server"
+        return f"{self.leader} leads, {name_list(self.followers)} in sync" if self.followers else f"{self.leader} leads"
+
+    def _describe_lost(self) -> str:
+        descriptions = []
+        for host in self.lost:
+            result = self.states[host]
+            reason = f" ({result['why']})" if result.get("why") else ""
+            descriptions.append(f"{host} is {result.get('state') or 'down'}{reason}")
+        return "; ".join(descriptions)
+
+
 def judge(states: Mapping[str, Mapping[str, Any]], members: Sequence[str] | None = None) -> dict[str, Any]:
     """Evaluate an ensemble's health from the state of each member.
 
@@ -210,44 +313,15 @@ def judge(states: Mapping[str, Mapping[str, Any]], members: Sequence[str] | None
     size, healthy (a quorum with one leader, no lost member and all followers in sync) and why (a human-readable explanation).
     """
     hosts = list(members if members is not None else states)
-    said = {host: states.get(host) or {"state": "down", "why": "it was not reached"} for host in hosts}
-    leaders = [host for host in hosts if said[host].get("state") in ("leader", "standalone")]
-    followers = [host for host in hosts if said[host].get("state") == "follower"]
-    lost = [host for host in hosts if said[host].get("state") not in SERVING]
-    size = len(hosts)
-    alone = [host for host in leaders if said[host].get("state") == "standalone"]
-    synced = int(said[leaders[0]].get("synced_followers") or 0) if len(leaders) == 1 else 0
-    quorum = len(leaders) == 1 and len(leaders) + len(followers) > size // 2 and not (alone and size > 1)
-    reasons = "; ".join(
-        f"{host} is {said[host].get('state') or 'down'}" + (f" ({said[host]['why']})" if said[host].get("why") else "") for host in lost
-    )
-
-    if not hosts:
-        why = "the ensemble has no members"
-    elif alone and size > 1:
-        why = f"{name_list(alone)} runs standalone, although the ensemble has {size} members, so its data is not replicated"
-    elif len(leaders) > 1:
-        why = f"{name_list(leaders)} are all leaders, so the servers form separate ensembles"
-    elif not leaders:
-        why = f"none of the {size} members is the leader" + (f": {reasons}" if lost else ", an election is under way")
-    elif lost:
-        why = f"{leaders[0]} leads, but {len(lost)} of {size} members are not serving: {reasons}"
-        if not quorum:
-            why += f"; {size // 2 + 1} are needed"
-    elif size > 1 and synced < len(followers):
-        why = f"{leaders[0]} leads, but only {synced} of {len(followers)} followers are in sync"
-    elif size == 1:
-        why = f"{leaders[0]} is the only server"
-    else:
-        why = f"{leaders[0]} leads, {name_list(followers)} in sync" if followers else f"{leaders[0]} leads"
-    healthy = quorum and not lost and (size == 1 or synced >= len(followers))
+    ensemble = _Ensemble({host: states.get(host) or {"state": "down", "why": "it was not reached"} for host in hosts})
+    problem = ensemble.describe_problem()
     return {
-        "quorum": quorum,
-        "leader": leaders[0] if len(leaders) == 1 else "",
-        "followers": followers,
-        "lost": lost,
-        "synced": synced,
-        "size": size,
-        "healthy": healthy,
-        "why": why,
+        "quorum": ensemble.has_quorum,
+        "leader": ensemble.leader,
+        "followers": ensemble.followers,
+        "lost": ensemble.lost,
+        "synced": ensemble.synced,
+        "size": ensemble.size,
+        "healthy": ensemble.has_quorum and not problem,
+        "why": problem or ensemble.describe_roles(),
     }
