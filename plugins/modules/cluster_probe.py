@@ -117,7 +117,7 @@ import re
 import subprocess
 import time
 from collections.abc import Callable, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -290,8 +290,82 @@ def verification_problems(record: str) -> list[str]:
         return []
 
 
+def start_queries(pool: ThreadPoolExecutor, params: dict[str, Any]) -> dict[str, Future[Any]]:
+    """Start the queries that apply to this host, and return them by name."""
+    address = params["address"]
+    timeout_s = params["timeout_s"]
+    scheme = "https" if params["secure"] else "http"
+    queries: dict[str, Future[Any]] = {
+        "network": pool.submit(network_probe.probe, address, [peer for peer in params["peers"] if peer], timeout_s),
+        "units": pool.submit(ask_units, params["units"], timeout_s),
+        "exposed": pool.submit(security_probe.exposed, address, params["protected_ports"], timeout_s),
+    }
+    if params["master_port"]:
+        queries["master"] = pool.submit(ask_master, address, params["master_port"], timeout_s, scheme, params["latchkeeper"])
+        queries["metrics"] = pool.submit(ask_metrics, address, params["master_port"], timeout_s)
+    if params["worker_port"]:
+        queries["worker"] = pool.submit(ask_worker, address, params["worker_port"], timeout_s, scheme)
+    if params["zookeeper_port"]:
+        queries["zookeeper"] = pool.submit(ask_zookeeper, address, params["zookeeper_port"], timeout_s)
+    if params["connect"]:
+        queries["connect"] = pool.submit(ask_connect, params["connect"], timeout_s)
+    return queries
+
+
+def inspect_installation(params: dict[str, Any]) -> dict[str, Any]:
+    """Return the runtime versions and the defects of this host's installation."""
+    return {
+        "python": python_version(params["python"], params["timeout_s"]) if params["python"] else "",
+        "java": java_version(params["java_home"]) if params["java_home"] else "",
+        "verification": verification_problems(RECORD) if params["python"] else [],
+        "missing_disks": sorted(set(missing_disks().values())) if params["worker_port"] else [],
+        "stale_archive": bool(params["spark_home"]) and class_archive.is_stale(params["spark_home"]),
+    }
+
+
+def find_pending_restarts(units: dict[str, dict[str, Any]]) -> dict[str, list[str]]:
+    """Return the active units whose files or whose Java have changed since their start."""
+    active_units = [name for name, unit in units.items() if unit["active"] == "active"]
+    return {
+        "outdated": [name for name in active_units if is_outdated(name)],
+        "replaced_java": [name for name in active_units if has_replaced_java(name)],
+    }
+
+
+def probe_host(params: dict[str, Any], external: list[tuple[str, int]]) -> dict[str, Any]:
+    """Return the probe result. The queries run in parallel, so that they take only as long as the slowest query."""
+    timeout_s = params["timeout_s"]
+    with ThreadPoolExecutor(max_workers=8 + len(external)) as pool:
+        queries = start_queries(pool, params)
+        external_queries = [pool.submit(ask_zookeeper, host, port, timeout_s) for host, port in external]
+        installation = inspect_installation(params)
+    responses = {name: query.result() for name, query in queries.items()}
+    metrics = responses.get("metrics")
+    return {
+        "address": params["address"],
+        **installation,
+        "ports": {service: int(port) for service, port in params["ports"].items() if int(port)},
+        "network": responses["network"],
+        "units": responses["units"],
+        "master": responses.get("master"),
+        "last_backup": None if metrics is None else last_backup.parse(metrics),
+        "suspensions": 0 if metrics is None else suspensions.parse(metrics),
+        "worker": responses.get("worker"),
+        "zookeeper": responses.get("zookeeper"),
+        "connect": responses.get("connect"),
+        "external": [query.result() for query in external_queries],
+        "certificates": security_probe.certificates(),
+        "exposed": responses["exposed"],
+        "switching": os.path.lexists(security_probe.SWITCH_MARKER),
+        "unrotated": security_probe.unrotated(time.time()),
+        "shared_secrets": security_probe.unrotated(time.time(), security_probe.SHARED_SECRETS_FILE),
+        **find_pending_restarts(responses["units"]),
+        "event_log": ask_event_log(params["event_log_mark"], params["spark_defaults"], timeout_s) if params["event_log_mark"] else None,
+    }
+
+
 def main() -> None:
-    """Run all queries in parallel, so that the module takes only as long as the slowest query."""
+    """Run the module."""
     module = AnsibleModule(
         argument_spec={
             "address": {"type": "str", "required": True},
@@ -315,53 +389,11 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    want = module.params
-    address, timeout_s = want["address"], want["timeout_s"]
-    scheme = "https" if want["secure"] else "http"
     try:
-        external = [pages.split_endpoint(endpoint) for endpoint in want["external"]]
+        external = [pages.split_endpoint(endpoint) for endpoint in module.params["external"]]
     except pages.PageError as error:
         module.fail_json(msg=f"zookeeper_external: {error}; use the form h1:2181,h2:2181,h3:2181/chroot")
-    with ThreadPoolExecutor(max_workers=8 + len(external)) as pool:
-        network = pool.submit(network_probe.probe, address, [peer for peer in want["peers"] if peer], timeout_s)
-        units = pool.submit(ask_units, want["units"], timeout_s)
-        master = (
-            pool.submit(ask_master, address, want["master_port"], timeout_s, scheme, want["latchkeeper"]) if want["master_port"] else None
-        )
-        metrics = pool.submit(ask_metrics, address, want["master_port"], timeout_s) if want["master_port"] else None
-        worker = pool.submit(ask_worker, address, want["worker_port"], timeout_s, scheme) if want["worker_port"] else None
-        zookeeper = pool.submit(ask_zookeeper, address, want["zookeeper_port"], timeout_s) if want["zookeeper_port"] else None
-        connect = pool.submit(ask_connect, want["connect"], timeout_s) if want["connect"] else None
-        exposed = pool.submit(security_probe.exposed, address, want["protected_ports"], timeout_s)
-        others = [pool.submit(ask_zookeeper, host, port, timeout_s) for host, port in external]
-        active_units = [name for name, unit in units.result().items() if unit["active"] == "active"]
-        probe = {
-            "address": address,
-            "python": python_version(want["python"], timeout_s) if want["python"] else "",
-            "java": java_version(want["java_home"]) if want["java_home"] else "",
-            "verification": verification_problems(RECORD) if want["python"] else [],
-            "missing_disks": sorted(set(missing_disks().values())) if want["worker_port"] else [],
-            "stale_archive": bool(want["spark_home"]) and class_archive.is_stale(want["spark_home"]),
-            "ports": {service: int(port) for service, port in want["ports"].items() if int(port)},
-            "network": network.result(),
-            "units": units.result(),
-            "master": master.result() if master else None,
-            "last_backup": last_backup.parse(metrics.result()) if metrics else None,
-            "suspensions": suspensions.parse(metrics.result()) if metrics else 0,
-            "worker": worker.result() if worker else None,
-            "zookeeper": zookeeper.result() if zookeeper else None,
-            "connect": connect.result() if connect else None,
-            "external": [other.result() for other in others],
-            "certificates": security_probe.certificates(),
-            "exposed": exposed.result(),
-            "switching": os.path.lexists(security_probe.SWITCH_MARKER),
-            "unrotated": security_probe.unrotated(time.time()),
-            "shared_secrets": security_probe.unrotated(time.time(), security_probe.SHARED_SECRETS_FILE),
-            "outdated": [name for name in active_units if is_outdated(name)],
-            "replaced_java": [name for name in active_units if has_replaced_java(name)],
-            "event_log": ask_event_log(want["event_log_mark"], want["spark_defaults"], timeout_s) if want["event_log_mark"] else None,
-        }
-    module.exit_json(changed=False, probe=probe)
+    module.exit_json(changed=False, probe=probe_host(module.params, external))
 
 
 if __name__ == "__main__":
