@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import glob
 from collections.abc import Collection, Iterator
+from dataclasses import dataclass
 from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
@@ -85,58 +86,100 @@ def matches(patterns: list[str]) -> list[Path]:
     return list(dict.fromkeys(found))
 
 
+def removable_entries(directory: Path) -> list[Path]:
+    """Return a directory's entries in order, except the file system's lost+found and the backups of a takeover."""
+    return sorted(entry for entry in directory.iterdir() if entry.name not in ("lost+found", LOCAL_BACKUPS))
+
+
 def remove(path: Path) -> bool:
     """Remove a path recursively, or empty it if it is a mount point. Return whether anything was removed. Raises OSError."""
     if not (path.is_dir() and path.is_mount()):
         untrusted_files.remove(path)
         return True
-    inside = [entry for entry in path.iterdir() if entry.name not in ("lost+found", LOCAL_BACKUPS)]
+    inside = removable_entries(path)
     for entry in inside:
         remove(entry)
     return bool(inside)
 
 
-def without(path: Path, whole: set[Path], needed: set[Path]) -> Iterator[Path]:
-    """Yield the files and directories at or below `path` that may be removed.
-
-    The paths in `whole` are kept with all their contents. The directories in `needed` are kept, but their contents may be removed.
-    """
-    if not whole.isdisjoint((path, *path.parents)):
-        return
-    if path not in needed:
-        yield path
+def may_enter(path: Path) -> bool:
+    """Return whether a path is a directory whose entries may be removed."""
+    if not path.is_dir():
+        return False
     # Follow a symlink only if root owns it and its target is not a system directory. Otherwise a user could redirect the deletion.
-    elif path.is_dir() and (not path.is_symlink() or (path.lstat().st_uid == 0 and not shared(path.resolve()))):
-        for entry in sorted(path.iterdir()):
-            if entry.name not in ("lost+found", LOCAL_BACKUPS):
-                yield from without(entry, whole, needed)
+    return not path.is_symlink() or (path.lstat().st_uid == 0 and not shared(path.resolve()))
+
+
+@dataclass(frozen=True)
+class KeptPaths:
+    """The paths that must remain. ``trees`` are kept with all their contents, whereas the contents of ``directories`` may be removed."""
+
+    trees: set[Path]
+    directories: set[Path]
+
+    @classmethod
+    def parse(cls, keep: Collection[str]) -> KeptPaths:
+        """Return the paths of the option keep, together with their parent directories."""
+        return cls(
+            trees={Path(path) for path in keep if not path.endswith("/")},
+            directories={directory for path in map(Path, keep) for directory in (path, *path.parents)},
+        )
+
+    def select_removable(self, path: Path) -> Iterator[Path]:
+        """Yield the files and directories at or below `path` that may be removed."""
+        if not self.trees.isdisjoint((path, *path.parents)):
+            return
+        if path not in self.directories:
+            yield path
+        elif may_enter(path):
+            for entry in removable_entries(path):
+                yield from self.select_removable(entry)
+
+
+def remove_targets(targets: list[Path], check_mode: bool) -> list[Path]:
+    """Remove paths recursively. Return the paths that changed, or would change in check mode."""
+    removed = []
+    for path in targets:
+        if not (path.exists() or path.is_symlink()):
+            continue  # The path was removed with its parent.
+        if check_mode:
+            if not path.is_mount() or any(path.iterdir()):
+                removed.append(path)
+        elif remove(path):
+            removed.append(path)
+    return removed
+
+
+def remove_if_empty(directory: Path, targets: list[Path], check_mode: bool) -> bool:
+    """Remove an empty directory, and return whether it was removed. In check mode, the `targets` count as already removed."""
+    if not directory.is_dir() or directory.is_symlink() or directory.is_mount() or shared(directory):
+        return False
+    if check_mode:
+        return all(entry in targets for entry in directory.iterdir())
+    if any(directory.iterdir()):
+        return False
+    directory.rmdir()
+    return True
 
 
 def clear(
     paths: list[str], installed: list[str], emptied: list[str], check_mode: bool, keep: Collection[str] = ()
 ) -> tuple[list[str], list[str]]:
     """Return the paths that were removed, or would be in check mode, and the system directories that were skipped. Raises OSError."""
-    wanted = matches(paths) + [path for path in matches(installed) if (path / MARKER).is_file()]
-    kept = [str(path) for path in wanted if shared(path)]
-    whole = {Path(path) for path in keep if not path.endswith("/")}
-    needed = {folder for path in map(Path, keep) for folder in (path, *path.parents)}
-    going = [part for path in wanted if not shared(path) for part in without(path, whole, needed)]
-    removed = []
-    for path in going:
-        if not (path.exists() or path.is_symlink()):
-            continue  # The path was removed with its parent.
-        if check_mode:
-            removed += [str(path)] if not path.is_mount() or any(path.iterdir()) else []
-        elif remove(path):
-            removed.append(str(path))
-    for path in map(Path, emptied):
-        if path.is_dir() and not path.is_symlink() and not path.is_mount() and not shared(path) and path not in needed:
-            left = {entry for entry in path.iterdir() if not (check_mode and entry in going)}
-            if not left:
-                removed.append(str(path))
-                if not check_mode:
-                    path.rmdir()
-    return list(dict.fromkeys(removed)), kept
+    kept = KeptPaths.parse(keep)
+    installations = [path for path in matches(installed) if (path / MARKER).is_file()]
+    skipped = []
+    targets: list[Path] = []
+    for path in matches(paths) + installations:
+        if shared(path):
+            skipped.append(str(path))
+        else:
+            targets += kept.select_removable(path)
+    removed = remove_targets(targets, check_mode)
+    for directory in map(Path, emptied):
+        if directory not in kept.directories and remove_if_empty(directory, targets, check_mode):
+            removed.append(directory)
+    return [str(path) for path in dict.fromkeys(removed)], skipped
 
 
 def main() -> None:
@@ -149,10 +192,10 @@ def main() -> None:
     if not module.check_mode and (why := leftovers.problem(Host(), given["stopped"])):
         module.fail_json(msg=why)
     try:
-        removed, kept = clear(given["paths"], given["installed"], given["emptied"], module.check_mode, given["keep"])
+        removed, skipped = clear(given["paths"], given["installed"], given["emptied"], module.check_mode, given["keep"])
     except OSError as error:
         module.fail_json(msg=f"{error.filename} could not be removed: {error.strerror}")
-    for path in kept:
+    for path in skipped:
         module.warn(f"{path} is a system directory and was not removed. Remove Spark's or ZooKeeper's files from it manually.")
     module.exit_json(changed=bool(removed), removed=removed)
 
