@@ -15,7 +15,14 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper.rules import driver_refusal
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import OPTIONS, Health, Service, UnitError
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import State, Wish, daemon_kind, decide, loses_drivers
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import (
+    Plan,
+    Unit,
+    Wish,
+    daemon_kind,
+    decide,
+    loses_drivers,
+)
 
 DOCUMENTATION = r"""
 module: service_turn
@@ -258,14 +265,18 @@ def probe(module: AnsibleModule, service: Service) -> dict[str, Any]:
     return state
 
 
-def change(module: AnsibleModule, service: Service) -> dict[str, Any]:
-    """Bring the unit to the desired state and return the result. Raises UnitError."""
-    params, started = module.params, time.monotonic()
-    absent = params["state"] == "absent"
-    state: State = "stopped" if absent else params["state"]
-    enabled = False if absent else True if params["enabled"] is None and state != "stopped" else params["enabled"]
-    unit = service.show()
-    plan = decide(unit, service.stale(unit), Wish(state, enabled, params["only_if_stopped"]))
+def desired_state(params: dict[str, Any]) -> Wish:
+    """Return the unit state that the module's options request."""
+    if params["state"] == "absent":
+        return Wish("stopped", False, params["only_if_stopped"])
+    enabled = params["enabled"]
+    if enabled is None and params["state"] != "stopped":
+        enabled = True
+    return Wish(params["state"], enabled, params["only_if_stopped"])
+
+
+def validate_unit(module: AnsibleModule, service: Service, unit: Unit, plan: Plan) -> None:
+    """Fail if the unit belongs to other software. Raises UnitError if the unit must run but is masked or missing."""
     # Never change a unit of the same name that other software installed. start.yml, stop.yml and restart.yml rely on this test, because
     # they run no preflight checks. Skip it in check mode: a real run of site.yml would have replaced the unit before this point.
     if plan.changes and not module.check_mode and service.foreign(unit):
@@ -273,26 +284,54 @@ def change(module: AnsibleModule, service: Service) -> dict[str, Any]:
             msg=f"spark-ha did not install {unit.fragment_path}, so {service.unit} was not changed. "
             "Run ansible-playbook site.yml, which lists the conflicts on this host and explains how to resolve them."
         )
-    if unit.load_state == "masked" and state != "stopped":
+    if unit.load_state == "masked" and module.params["state"] not in ("stopped", "absent"):
         raise service.error(f"the unit is masked; run systemctl unmask {service.unit} to allow it to start")
     if plan.action in ("start", "restart") and not unit.exists and not module.check_mode:
         raise service.error(f"there is no such unit to start (LoadState={unit.load_state}); run site.yml to install it")
 
+
+def protect_running_service(module: AnsibleModule, service: Service, unit: Unit) -> Health:
+    """Fail if the running service must not stop now. Otherwise return its health before the stop."""
+    protect_cluster(module, service)
+    health = service.health(unit)
+    protect_drivers(module, service, daemon_kind(command_line(unit.main_pid)), health)
+    return health
+
+
+def files_to_remove(params: dict[str, Any]) -> list[Path]:
+    """Return the existing files that the state absent deletes."""
+    if params["state"] != "absent":
+        return []
+    return [Path(path) for path in params["files"] if os.path.lexists(path)]
+
+
+def carry_out(service: Service, unit: Unit, plan: Plan, files: list[Path], wait: str) -> str:
+    """Apply the plan and delete the files. After a start, wait for the service and return the description of its health."""
+    service.apply(plan, unit.invocation if unit.running else "")
+    if files:
+        service.remove(files)
+    return service.wait(wait) if plan.action in ("start", "restart") else ""
+
+
+def describe_change(unit_name: str, plan: Plan, files: list[Path]) -> str:
+    """Return the text for --diff, which is empty if there is no action and no file to delete."""
+    lines = [] if plan.action == "none" else [f"{plan.action}, {plan.reason}"]
+    lines += [f"remove {path}" for path in files]
+    return "".join(f"{unit_name}: {line}\n" for line in lines)
+
+
+def change(module: AnsibleModule, service: Service) -> dict[str, Any]:
+    """Bring the unit to the desired state and return the result. Raises UnitError."""
+    started = time.monotonic()
+    unit = service.show()
+    plan = decide(unit, service.stale(unit), desired_state(module.params))
+    validate_unit(module, service, unit, plan)
     before = Health(False, "")
     if plan.action in ("restart", "stop") and unit.running and service.check:
-        protect_cluster(module, service)
-        before = service.health(unit)
-        protect_drivers(module, service, daemon_kind(command_line(unit.main_pid)), before)
-    files = [Path(path) for path in params["files"] if absent and os.path.lexists(path)]
-    seen = ""
-    if not module.check_mode:
-        service.apply(plan, unit.invocation if unit.running else "")
-        if files:
-            service.remove(files)
-        if plan.action in ("start", "restart"):
-            seen = service.wait(params["wait"])
-    lines = [f"{plan.action}, {plan.reason}"] * (plan.action != "none") + [f"remove {path}" for path in files]
-    return {
+        before = protect_running_service(module, service, unit)
+    files = files_to_remove(module.params)
+    seen = "" if module.check_mode else carry_out(service, unit, plan, files, module.params["wait"])
+    result: dict[str, Any] = {
         "changed": plan.changes or bool(files),
         "action": plan.action,
         "restarted": plan.action == "restart",
@@ -300,8 +339,11 @@ def change(module: AnsibleModule, service: Service) -> dict[str, Any]:
         "was_leader": before.leader,
         "seen": seen,
         "seconds": round(time.monotonic() - started, 2),
-        **({"diff": {"prepared": "".join(f"{service.unit}: {line}\n" for line in lines)}} if lines and module._diff else {}),
     }
+    diff = describe_change(service.unit, plan, files)
+    if diff and module._diff:
+        result["diff"] = {"prepared": diff}
+    return result
 
 
 def main() -> None:
