@@ -91,9 +91,15 @@ def removable_entries(directory: Path) -> list[Path]:
     return sorted(entry for entry in directory.iterdir() if entry.name not in ("lost+found", LOCAL_BACKUPS))
 
 
+def is_mounted_directory(path: Path) -> bool:
+    """Return whether a path is a directory on which a file system is mounted."""
+    # In Python 3.11, is_mount is also true for a symlink to a directory on another file system.
+    return not path.is_symlink() and path.is_dir() and path.is_mount()
+
+
 def remove(path: Path) -> bool:
     """Remove a path recursively, or empty it if it is a mount point. Return whether anything was removed. Raises OSError."""
-    if not (path.is_dir() and path.is_mount()):
+    if not is_mounted_directory(path):
         untrusted_files.remove(path)
         return True
     inside = removable_entries(path)
@@ -143,7 +149,7 @@ def remove_targets(targets: list[Path], check_mode: bool) -> list[Path]:
         if not (path.exists() or path.is_symlink()):
             continue  # The path was removed with its parent.
         if check_mode:
-            if not path.is_mount() or any(path.iterdir()):
+            if not is_mounted_directory(path) or any(path.iterdir()):
                 removed.append(path)
         elif remove(path):
             removed.append(path)

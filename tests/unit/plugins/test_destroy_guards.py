@@ -78,3 +78,11 @@ def test_an_empty_install_root_stays_if_it_is_a_link_a_mount_point_or_kept(data,
     monkeypatch.setattr(Path, "is_mount", lambda path: path == data)
     assert clear(emptied=[data]) == []
     assert link.is_dir()
+
+
+def test_a_link_that_resembles_a_mount_point_is_removed_without_its_target(data):
+    # Python 3.11 reports a link as a mount point if the target is on another file system or, as here, is the link's own directory.
+    link = data / "link"
+    link.symlink_to(data)
+    assert clear([link]) == [str(link)]
+    assert [path.name for path in data.iterdir()] == ["file"]
