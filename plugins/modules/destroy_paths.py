@@ -149,7 +149,7 @@ def remove_targets(targets: list[Path], check_mode: bool) -> list[Path]:
         if not (path.exists() or path.is_symlink()):
             continue  # The path was removed with its parent.
         if check_mode:
-            if not is_mounted_directory(path) or any(path.iterdir()):
+            if not is_mounted_directory(path) or removable_entries(path):
                 removed.append(path)
         elif remove(path):
             removed.append(path)

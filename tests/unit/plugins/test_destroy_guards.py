@@ -86,3 +86,9 @@ def test_a_link_that_resembles_a_mount_point_is_removed_without_its_target(data)
     link.symlink_to(data)
     assert clear([link]) == [str(link)]
     assert [path.name for path in data.iterdir()] == ["file"]
+
+
+def test_check_mode_reports_no_change_for_an_emptied_mount_point(tmp_path, monkeypatch):
+    monkeypatch.setattr(Path, "is_mount", lambda path: path == tmp_path)
+    (tmp_path / "lost+found").mkdir()
+    assert clear([tmp_path], check_mode=True) == []
