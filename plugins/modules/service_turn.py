@@ -279,7 +279,7 @@ def validate_unit(module: AnsibleModule, service: Service, unit: Unit, plan: Pla
     """Fail if the unit belongs to other software. Raises UnitError if the unit must run but is masked or missing."""
     # Never change a unit of the same name that other software installed. start.yml, stop.yml and restart.yml rely on this test, because
     # they run no preflight checks. Skip it in check mode: a real run of site.yml would have replaced the unit before this point.
-    if plan.changes and not module.check_mode and service.foreign(unit):
+    if (plan.changes or files_to_remove(module.params)) and not module.check_mode and service.foreign(unit):
         module.fail_json(
             msg=f"spark-ha did not install {unit.fragment_path}, so {service.unit} was not changed. "
             "Run ansible-playbook site.yml, which lists the conflicts on this host and explains how to resolve them."

@@ -86,7 +86,9 @@ class TestUnitFiles:
         run_module(service_turn, unit=unit_file.name, state="absent", files=[str(link)])
         assert file.exists() and not link.is_symlink()
 
-    def test_a_foreign_unit_is_kept(self, tmp_path, unit_file):
+    @pytest.mark.parametrize("boot_state", ["enabled", "disabled"])
+    def test_a_foreign_unit_is_kept(self, tmp_path, unit_file, monkeypatch, boot_state):
+        monkeypatch.setattr(Service, "show", lambda _: Unit("loaded", unit_file_state=boot_state, fragment_path=str(unit_file)))
         with pytest.raises(SystemExit):
             run_module(service_turn, unit=unit_file.name, state="absent", files=[str(unit_file)], watch=str(tmp_path / "started-with"))
         assert unit_file.exists()
