@@ -12,7 +12,7 @@ from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts, untrusted_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import leftovers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.takeover import LOCAL_BACKUPS
@@ -116,30 +116,46 @@ def may_enter(path: Path) -> bool:
     return not path.is_symlink() or (path.lstat().st_uid == 0 and not shared(path.resolve()))
 
 
+def resolve_parent(path: Path) -> Path:
+    """Return a path without symlinks among its parent directories, as the mount table lists it."""
+    return path.parent.resolve() / path.name
+
+
 @dataclass(frozen=True)
 class KeptPaths:
-    """The paths that must remain. ``trees`` are kept with all their contents, whereas the contents of ``directories`` may be removed."""
+    """The paths that must remain. ``trees`` are kept with all their contents, whereas the contents of ``directories`` may be removed.
+
+    A file system that is mounted below a removed path also remains, because it may hold a user's data.
+    """
 
     trees: set[Path]
     directories: set[Path]
+    mount_points: set[Path]
 
     @classmethod
-    def parse(cls, keep: Collection[str]) -> KeptPaths:
+    def parse(cls, keep: Collection[str], mount_points: Collection[str]) -> KeptPaths:
         """Return the paths of the option keep, together with their parent directories."""
         return cls(
             trees={Path(path) for path in keep if not path.endswith("/")},
             directories={directory for path in map(Path, keep) for directory in (path, *path.parents)},
+            mount_points=set(map(Path, mount_points)),
         )
+
+    def contains_mount(self, path: Path) -> bool:
+        """Return whether a file system is mounted below a path."""
+        location = resolve_parent(path)
+        return any(location in mount_point.parents for mount_point in self.mount_points)
 
     def select_removable(self, path: Path) -> Iterator[Path]:
         """Yield the files and directories at or below `path` that may be removed."""
         if not self.trees.isdisjoint((path, *path.parents)):
             return
-        if path not in self.directories:
+        if path not in self.directories and not self.contains_mount(path):
             yield path
         elif may_enter(path):
             for entry in removable_entries(path):
-                yield from self.select_removable(entry)
+                if resolve_parent(entry) not in self.mount_points:
+                    yield from self.select_removable(entry)
 
 
 def remove_targets(targets: list[Path], check_mode: bool) -> list[Path]:
@@ -172,7 +188,7 @@ def clear(
     paths: list[str], installed: list[str], emptied: list[str], check_mode: bool, keep: Collection[str] = ()
 ) -> tuple[list[str], list[str]]:
     """Return the paths that were removed, or would be in check mode, and the system directories that were skipped. Raises OSError."""
-    kept = KeptPaths.parse(keep)
+    kept = KeptPaths.parse(keep, mounts.mounted(Path("/proc/self/mountinfo")))
     installations = [path for path in matches(installed) if (path / MARKER).is_file()]
     skipped = []
     targets: list[Path] = []

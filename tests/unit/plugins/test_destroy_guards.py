@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -92,3 +93,21 @@ def test_check_mode_reports_no_change_for_an_emptied_mount_point(tmp_path, monke
     monkeypatch.setattr(Path, "is_mount", lambda path: path == tmp_path)
     (tmp_path / "lost+found").mkdir()
     assert clear([tmp_path], check_mode=True) == []
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can mount a file system")
+@pytest.mark.parametrize("is_listed", [True, False], ids=["a scratch disk", "a user's mount"])
+def test_a_mount_below_a_removed_directory_is_emptied_only_if_it_is_listed(data, is_listed):
+    disk = data / "disks/first"
+    disk.mkdir(parents=True)
+    if subprocess.run(["mount", "-t", "tmpfs", "test", disk], check=False).returncode:
+        pytest.skip("not applicable: this machine does not allow mounts")
+    try:
+        (disk / "rows").touch()
+        paths = [data, disk] if is_listed else [data]
+        assert clear(paths, check_mode=True) == clear(paths)
+        assert not (data / "file").exists()
+        assert (disk / "rows").exists() != is_listed
+        assert clear(paths) == []
+    finally:
+        subprocess.run(["umount", disk], check=True)
