@@ -47,7 +47,7 @@ spark_recovery_mode: ZOOKEEPER
 # spark_zookeeper_dir: /sparkd
 
 # To use an existing ZooKeeper ensemble instead of the group zookeeper, list its servers. The chroot (/spark-ha) is optional.
-# The ensemble needs TLS (see docs/security.md), unless you also set zookeeper_tls: false.
+# The ensemble needs TLS (see docs/certificates.md), unless you also set zookeeper_tls: false.
 # zookeeper_external: zk1.example.com:2181,zk2.example.com:2181,zk3.example.com:2181/spark-ha
 
 # These timeouts determine how quickly a lost host is detected. A crashed process on a running host is detected sooner in any case.
