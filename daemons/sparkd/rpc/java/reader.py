@@ -8,9 +8,10 @@ uses an explicit stack. Every step consumes input and counts against a limit, so
 from __future__ import annotations
 
 import struct
-from typing import Any, Final
+from collections.abc import Callable, Iterator
+from typing import Any, Final, TypeAlias, cast
 
-from .descriptors import ARRAY_CODES, BLOCK_COST, Descriptors
+from .descriptors import ARRAY_CODES, BLOCK_COST, Descriptors, Plan
 from .graph import SC_ENUM, Block, ClassData, ClassDesc, JavaArray, JavaClass, JavaEnum, JavaObject, Limits, Node, StreamError
 from .tags import (
     BASE_HANDLE,
@@ -44,8 +45,9 @@ _OF_CLASS: Final = frozenset((TC_OBJECT, TC_ARRAY, TC_ENUM, TC_CLASS))
 _DESCRIPTORS: Final = frozenset((TC_CLASSDESC, TC_PROXYCLASSDESC))
 _BLOCKS: Final = frozenset((TC_BLOCKDATA, TC_BLOCKDATALONG))
 
-# The types of entry on the parser's explicit stack. Each is named after what the parser is reading at that nesting level.
-_VALUES, _FIELDS, _ANNOTATIONS, _DESCRIPTOR = range(4)
+#: A generator that reads one nesting level. Instead of recursing, it yields the generator of a nested level, which `_Reader.read` runs to
+#: its end. A level must not keep its nested level in a variable, because Python would free such a chain of generators recursively.
+_Level: TypeAlias = Iterator["_Level"]
 
 
 def read(data: bytes, limits: Limits = _DEFAULT) -> Node:
@@ -61,157 +63,164 @@ class _Reader:
     """Parser state for one stream."""
 
     def __init__(self, data: bytes, limits: Limits) -> None:
-        self._data, self._limits = data, limits
+        self._data = data
+        self._limits = limits
+        self._at = len(MAGIC)  # The offset of the next byte to read.
         self._handles: list[Any] = []
         self._descriptors = Descriptors(data, limits, self._handles)
 
-    # This is one long function, because the overhead of function calls would dominate the run time. Four variables describe the collection
-    # that is being read. `kind` is its type, and `target` receives its values. `left` counts the remaining values, and is negative if an
-    # end tag terminates the collection. `more` is the state needed after the collection ends. `stack` holds the enclosing collections.
     def read(self) -> Node:
-        data, handles, descriptors = self._data, self._handles, self._descriptors
-        chain, objects, depth, size = descriptors.chain, self._limits.objects, self._limits.depth, len(self._data)
-        at = 4
+        """Read the stream's only object."""
         root: list[Node] = []
-        stack: list[tuple[int, list[Node], int, Any]] = []
-        kind, target, left = _VALUES, root, 1
-        more: Any = None
-        value: Node
         try:
-            if data[4] == TC_RESET:  # A reset before the first object has no effect, so it is skipped.
-                at = size - len(data[4:].lstrip(b"\x79"))
-            while True:
-                while not left:  # The current frame has all of its values.
-                    if kind == _FIELDS:
-                        part, entry, parts, append = more
-                        entry.values.update(zip(part.objects, target, strict=True))
-                        if part.annotated:
-                            kind, target, left, more = _ANNOTATIONS, entry.annotations, -1, (parts, append)
-                            break
-                    elif kind == _VALUES:
-                        if not stack:
-                            if at != size:
-                                raise StreamError(f"at byte {at}: {size - at} unexpected bytes after the object")
-                            return root[0]
-                        kind, target, left, more = stack.pop()
-                        continue
-                    else:
-                        parts, append = more
-                    for part in parts:
-                        if part.packed is None:
-                            entry = ClassData({}, [])
-                        else:
-                            entry = ClassData(dict(zip(part.primitive, part.packed.unpack_from(data, at), strict=True)), [])
-                            at += part.packed.size
-                        append(entry)
-                        if part.count:
-                            kind, target, left, more = _FIELDS, [], part.count, (part, entry, parts, append)
-                            break
-                        if part.annotated:
-                            kind, target, left, more = _ANNOTATIONS, entry.annotations, -1, (parts, append)
-                            break
-                    else:
-                        kind, target, left, more = stack.pop()
-
-                child: tuple[int, list[Node], int, Any] | None = None
-                tag = data[at]
-                if tag == TC_STRING:
-                    end = at + 3 + _SHORT(data, at + 1)[0]
-                    raw = data[at + 3 : end]
-                    if end <= size and raw.isascii() and len(handles) < objects:
-                        value = raw.decode("ascii")
-                        handles.append(value)
-                        at = end
-                    else:
-                        value, at = descriptors.string(at)
-                elif tag == TC_REFERENCE:
-                    handle = _INT(data, at + 1)[0] - BASE_HANDLE
-                    if not 0 <= handle < len(handles):
-                        raise StreamError(f"at byte {at}: handle {handle} is not assigned yet")
-                    value = handles[handle]
-                    at += 5
-                elif tag == TC_NULL:
-                    value = None
-                    at += 1
-                elif tag == TC_LONGSTRING:
-                    value, at = descriptors.string(at)
+            self._skip_resets()
+            stack = [self._read_values(root, 1)]
+            while stack:
+                nested = next(stack[-1], None)
+                if nested is None:
+                    stack.pop()
+                elif len(stack) > self._limits.depth:
+                    raise StreamError(f"at byte {self._at}: objects are nested deeper than {self._limits.depth} levels")
                 else:
-                    if tag in _OF_CLASS:
-                        pending: list[ClassDesc] = []
-                        purpose = tag
-                        at += 1
-                    elif tag in _DESCRIPTORS:
-                        pending = []
-                        purpose = TC_CLASSDESC
-                    elif left >= 0:
-                        raise StreamError(_unexpected_tag(at, tag))
-                    elif tag == TC_ENDBLOCKDATA:
-                        at += 1
-                        if kind == _ANNOTATIONS:
-                            left = 0
-                            continue
-                        pending, purpose = more
-                        kind, target, left, more = stack.pop()
-                    elif tag in _BLOCKS:
-                        block, at = self._block(at)
-                        if block:
-                            target.append(Block(block))
-                        continue
-                    else:
-                        raise StreamError(_unexpected_tag(at, tag))
-
-                    begin = at
-                    plan = chain(at, pending)
-                    at = descriptors.at
-                    if plan is None:
-                        if len(stack) >= depth:
-                            raise StreamError(f"at byte {at}: objects are nested deeper than {depth} levels")
-                        stack.append((kind, target, left, more))
-                        kind, target, left, more = _DESCRIPTOR, pending[-1].annotations, -1, (pending, purpose)
-                        continue
-                    if purpose == TC_CLASSDESC:
-                        value = plan.desc
-                    else:
-                        if len(handles) >= objects:
-                            raise StreamError(f"at byte {at}: stream has more than {objects} handles")
-                        if purpose == TC_OBJECT:
-                            if plan.refused:
-                                raise StreamError(f"at byte {begin}: {plan.refused}: {printable_name(plan.desc.name)}")
-                            parts = iter(plan.parts())
-                            descriptors.budget -= plan.cost
-                            if descriptors.budget < 0:
-                                raise StreamError(f"at byte {at}: stream has more than {self._limits.elements} elements")
-                            value = JavaObject(plan.desc, [])
-                            handles.append(value)
-                            child = _ANNOTATIONS, root, 0, (parts, value.data.append)
-                        elif purpose == TC_ARRAY:
-                            value, at, count = self._array(at, plan.desc)
-                            if count:
-                                child = _VALUES, value.values, count, None
-                        elif purpose == TC_ENUM:
-                            value, at = self._enum(at, plan.desc)
-                        else:
-                            value = JavaClass(plan.desc)
-                            handles.append(value)
-
-                target.append(value)
-                left -= 1
-                if left < 0:
-                    descriptors.budget -= 1
-                    if descriptors.budget < 0:
-                        raise StreamError(f"at byte {at}: stream has more than {self._limits.elements} elements")
-                if child is not None:
-                    if len(stack) >= depth:
-                        raise StreamError(f"at byte {at}: objects are nested deeper than {depth} levels")
-                    stack.append((kind, target, left, more))
-                    kind, target, left, more = child
+                    stack.append(nested)
         except (IndexError, struct.error):  # A read went past the end. Catching that is cheaper than a bounds check per read.
-            at = max(at, descriptors.at)
+            at = max(self._at, self._descriptors.at)
             raise StreamError(f"at byte {at} or shortly after: the stream ends in the middle of a value") from None
+        if self._at != len(self._data):
+            raise StreamError(f"at byte {self._at}: {len(self._data) - self._at} unexpected bytes after the object")
+        return root[0]
 
-    def _array(self, at: int, desc: ClassDesc) -> tuple[JavaArray, int, int]:
+    def _skip_resets(self) -> None:
+        """Skip the resets before the first object, which have no effect."""
+        if self._data[self._at] == TC_RESET:
+            self._at = len(self._data) - len(self._data[self._at :].lstrip(bytes([TC_RESET])))
+
+    def _charge(self, cost: int, at: int) -> None:
+        """Count parsing work against Limits.elements. `at` is the offset for the error message."""
+        self._descriptors.budget -= cost
+        if self._descriptors.budget < 0:
+            raise StreamError(f"at byte {at}: stream has more than {self._limits.elements} elements")
+
+    # --- values that can contain other values ---------------------------------------------------------------------------
+
+    def _read_values(self, target: list[Node], count: int) -> _Level:
+        """Append `count` values to `target`. Their array or object has already been charged for them."""
+        data = self._data
+        for _ in range(count):
+            tag = data[self._at]
+            if tag in _LEAF_READERS:
+                target.append(_LEAF_READERS[tag](self))
+            else:
+                yield from self._read_described_value(tag, target)
+
+    def _read_annotations(self, target: list[Node]) -> _Level:
+        """Append values and data blocks to `target`, up to the end tag. Their number is unknown in advance, so each is charged."""
+        while (tag := self._data[self._at]) != TC_ENDBLOCKDATA:
+            if tag in _LEAF_READERS:
+                target.append(_LEAF_READERS[tag](self))
+                self._charge(1, self._at)
+            elif tag in _BLOCKS:
+                block, self._at = self._read_blocks(self._at)
+                if block:
+                    target.append(Block(block))
+            else:
+                yield from self._read_described_value(tag, target, is_annotation=True)
+        self._at += 1
+
+    def _read_described_value(self, tag: int, target: list[Node], is_annotation: bool = False) -> _Level:
+        """Append a value that starts with a class descriptor to `target`, and then read the value's contents."""
+        if tag in _OF_CLASS:
+            self._at += 1
+        elif tag not in _DESCRIPTORS:
+            raise StreamError(_unexpected_tag(self._at, tag))
+        pending: list[ClassDesc] = []
+        while (plan := self._descriptors.chain(self._at, pending)) is None:
+            self._at = self._descriptors.at
+            yield self._read_annotations(pending[-1].annotations)
+        descriptor_at = self._at
+        self._at = self._descriptors.at
+        value, unread_elements = self._create_value(tag, plan, descriptor_at)
+        target.append(value)
+        if is_annotation:
+            self._charge(1, self._at)
+        if type(value) is JavaObject:
+            yield self._read_object_data(value, plan)
+        elif unread_elements and type(value) is JavaArray:
+            yield self._read_values(cast("list[Node]", value.values), unread_elements)
+
+    def _read_object_data(self, instance: JavaObject, plan: Plan) -> _Level:
+        """Read the primitive fields, the object fields and the annotations of each class in an object's hierarchy."""
+        for part in plan.parts():
+            entry = ClassData({}, [])
+            instance.data.append(entry)
+            if part.packed is not None:
+                entry.values.update(zip(part.primitive, part.packed.unpack_from(self._data, self._at), strict=True))
+                self._at += part.packed.size
+            if part.count:
+                values: list[Node] = []
+                yield from self._read_values(values, part.count)
+                entry.values.update(zip(part.objects, values, strict=True))
+            if part.annotated:
+                yield from self._read_annotations(entry.annotations)
+
+    # --- steps without nesting ------------------------------------------------------------------------------------------
+
+    def _create_value(self, tag: int, plan: Plan, descriptor_at: int) -> tuple[Node, int]:
+        """Create the value that follows a class descriptor. Also return the number of array elements that remain to be read."""
+        if tag in _DESCRIPTORS:
+            return plan.desc, 0
+        if len(self._handles) >= self._limits.objects:
+            raise StreamError(f"at byte {self._at}: stream has more than {self._limits.objects} handles")
+        value: Node
+        unread_elements = 0
+        if tag == TC_OBJECT:
+            if plan.refused:
+                raise StreamError(f"at byte {descriptor_at}: {plan.refused}: {printable_name(plan.desc.name)}")
+            plan.parts()  # This computes `plan.cost`.
+            self._charge(plan.cost, self._at)
+            value = JavaObject(plan.desc, [])
+            self._handles.append(value)
+        elif tag == TC_ARRAY:
+            value, self._at, unread_elements = self._read_array(self._at, plan.desc)
+        elif tag == TC_ENUM:
+            value, self._at = self._read_enum(self._at, plan.desc)
+        else:
+            value = JavaClass(plan.desc)
+            self._handles.append(value)
+        return value, unread_elements
+
+    def _read_null(self) -> None:
+        self._at += 1
+
+    def _read_reference(self) -> Node:
+        handle = _INT(self._data, self._at + 1)[0] - BASE_HANDLE
+        if not 0 <= handle < len(self._handles):
+            raise StreamError(f"at byte {self._at}: handle {handle} is not assigned yet")
+        self._at += 5
+        value: Node = self._handles[handle]
+        return value
+
+    def _read_short_string(self) -> str:
+        """Read a TC_STRING, with a fast path for valid ASCII."""
+        data = self._data
+        at = self._at
+        end = at + 3 + _SHORT(data, at + 1)[0]
+        raw = data[at + 3 : end]
+        if end > len(data) or not raw.isascii() or len(self._handles) >= self._limits.objects:
+            return self._read_string()
+        text = raw.decode("ascii")
+        self._handles.append(text)
+        self._at = end
+        return text
+
+    def _read_string(self) -> str:
+        text, self._at = self._descriptors.string(self._at)
+        return text
+
+    def _read_array(self, at: int, desc: ClassDesc) -> tuple[JavaArray, int, int]:
         """Read an array's length and primitive elements. Return the array, the next offset and the number of object elements to read."""
-        data, limits, descriptors = self._data, self._limits, self._descriptors
+        data = self._data
+        limits = self._limits
         code = desc.name[1:2]
         if desc.name[:1] != "[" or code not in ARRAY_CODES or (code in SIZES and len(desc.name) != 2):
             raise StreamError(f"at byte {at}: {printable_name(desc.name)} is not an array class")
@@ -219,9 +228,7 @@ class _Reader:
         at += 4
         if not 0 <= count <= limits.array:
             raise StreamError(f"at byte {at - 4}: array length {count} is not between 0 and {limits.array}")
-        descriptors.budget -= count
-        if descriptors.budget < 0:
-            raise StreamError(f"at byte {at}: stream has more than {limits.elements} elements")
+        self._charge(count, at)
         end = at + count * SIZES.get(code, 1)
         if end > len(data):
             raise StreamError(f"at byte {at}: array of {count} elements does not fit in the remaining {len(data) - at} bytes")
@@ -236,7 +243,7 @@ class _Reader:
         self._handles.append(array)
         return array, end, 0 if code in SIZES else count
 
-    def _enum(self, at: int, desc: ClassDesc) -> tuple[JavaEnum, int]:
+    def _read_enum(self, at: int, desc: ClassDesc) -> tuple[JavaEnum, int]:
         data, handles = self._data, self._handles
         if not desc.flags & SC_ENUM:
             raise StreamError(f"at byte {at}: enum constant has the non-enum class {printable_name(desc.name)}")
@@ -251,7 +258,7 @@ class _Reader:
         constant.constant, at = self._descriptors.string(at)
         return constant, at
 
-    def _block(self, at: int) -> tuple[bytes, int]:
+    def _read_blocks(self, at: int) -> tuple[bytes, int]:
         """Read consecutive data blocks, and return their joined bytes and the next offset."""
         data, size, descriptors = self._data, len(self._data), self._descriptors
         found = bytearray()
@@ -267,11 +274,18 @@ class _Reader:
                 return bytes(found), at
             if not begin <= end <= size:
                 raise StreamError(f"at byte {at}: data block ends at byte {end}, but the stream has {size} bytes")
-            descriptors.budget -= BLOCK_COST
-            if descriptors.budget < 0:
-                raise StreamError(f"at byte {at}: stream has more than {self._limits.elements} elements")
+            self._charge(BLOCK_COST, at)
             found += data[begin:end]
             descriptors.at = at = end
+
+
+#: The reader of each value that has no class descriptor and contains no other values, by tag.
+_LEAF_READERS: Final[dict[int, Callable[[_Reader], Node]]] = {
+    TC_NULL: _Reader._read_null,
+    TC_REFERENCE: _Reader._read_reference,
+    TC_STRING: _Reader._read_short_string,
+    TC_LONGSTRING: _Reader._read_string,
+}
 
 
 def _unexpected_tag(at: int, tag: int) -> str:
