@@ -12,19 +12,16 @@ from typing import Protocol, TypeVar
 
 from . import applications, attempts, backoff, explain_sharing, waiting
 from . import resources as custom
-from .entities import DEFAULTS, DISCONNECT_TIMEOUTS, JOB_OPTIONS, OWN, UPLOADS, Application, Driver, Worker
-from .resources import Addresses, Amounts, Needs, counted, covers
+from .entities import Application, Driver, Worker
+from .explain_capacity import NAMED, TITLE_LENGTH, explain_capacity
+from .resources import Addresses, Amounts
 from .scheduling.scheduler import limit
 from .state import ClusterState
 from .states import ApplicationState, DriverState, ExecutorState, WorkerState
 from .transitions import Step
 from .uploads import WAITING
-from .values import OR, Now, exit_status
+from .values import Now, exit_status
 
-#: Maximum number of workers, applications or drivers that an explanation lists by name.
-NAMED = 5
-#: Maximum length of a driver's title in an explanation or a summary. A submission can make the title hundreds of kilobytes long.
-TITLE_LENGTH = 200
 #: The rows of the /json/ response are normally built one at a time while the response is sent, so they can differ from its totals. If there
 #: are at most this many active drivers or applications, their rows are built immediately and match the totals.
 IMMEDIATE_ROWS = 250
@@ -292,130 +289,7 @@ def _why_queued(cluster: ClusterState, driver: Driver, ahead: int | None) -> lis
         sentences.append(f"The limit on running drivers has been reached: spark.deploy.maxDrivers is {cluster.policy.max_drivers}.")
     limits = explain_sharing.driver_limits(cluster, driver)
     request = custom.request_of(driver.needs, cluster.ledger.queue_of(driver))
-    return sentences + (limits or _capacity(cluster, request.cores, request.memory_mb, request.line, request.needs))
-
-
-def _capacity(cluster: ClusterState, cores: int, memory: int, line: str, needs: Needs = (), each: str = "") -> list[str]:
-    """Return sentences that explain why no worker has capacity for a request.
-
-    line: the required Spark minor version, or "" for any. each: a suffix for amounts, which is " per executor" for an application.
-    """
-    usable = [worker for worker in cluster.workers.values() if worker.usable]
-    aside = [worker for worker in cluster.workers.values() if worker.set_aside and worker.connected and not worker.usable]
-    sentences = [f"Worker {worker.id} is excluded: {worker.set_aside}." for worker in aside[:NAMED]]
-    if len(aside) > NAMED:
-        sentences.append(f"{len(aside) - NAMED} more worker(s) are excluded.")
-    if usable:
-        return sentences + _explain_fit(cluster, usable, (cores, memory), line, needs, each)
-    states = ", ".join(f"{worker.id} {worker.state}" for worker in list(cluster.workers.values())[:NAMED] if worker not in aside)
-    return [*sentences, f"No {'other ' if aside else ''}worker is ALIVE{f' ({states})' if states else ''}."]
-
-
-_FEATURE_NAMES = {
-    UPLOADS: "uploaded files",
-    JOB_OPTIONS: "--retries, --exclusive and --grace-period",
-    DEFAULTS: "spark_inherit_defaults",
-    DISCONNECT_TIMEOUTS: "--disconnect-timeout",
-}
-
-
-def _explain_fit(cluster: ClusterState, usable: list[Worker], size: tuple[int, int], line: str, needs: Needs, each: str) -> list[str]:
-    cores, memory = size
-    if line == OWN:
-        usable = [worker for worker in usable if worker.journals]
-        if not usable:
-            return ["It is waiting for a sparkd worker. All available workers are Apache Spark Workers, which can run only jars."]
-    elif line in _FEATURE_NAMES:
-        usable = [worker for worker in usable if line in worker.info.features]
-        if not usable:
-            return [f"It is waiting for a worker that supports {_FEATURE_NAMES[line]}. Upgrade sparkd on the workers."]
-    elif OR in line:
-        return [f"The master is checking whether the application uses Spark {line}, because workers have more than one of these versions."]
-    elif line:
-        others = sorted({known for worker in usable for known in worker.info.spark_lines}, key=_version)
-        usable = [worker for worker in usable if line in worker.info.spark_lines]
-        if not usable:
-            return [f"It is waiting for a worker with Spark {line}; the workers have {', '.join(others) or 'no Spark'}."]
-    having = [worker for worker in usable if covers(counted(worker.info.resources), needs)]
-    if not having:
-        return _lacking(usable, needs, each)
-    large = [worker for worker in having if worker.info.cores >= cores and worker.info.memory_mb >= memory]
-    if not large and needs:
-        best = max(having, key=lambda worker: (worker.info.cores, worker.info.memory_mb))
-        size_of = f"{best.id} has {best.info.cores} core(s) and {best.info.memory_mb} MiB"
-        return [f"None of the {len(having)} worker(s) with {custom.in_words(needs)} is large enough: {size_of}."]
-    if not large:
-        most = max(worker.info.cores for worker in usable), max(worker.info.memory_mb for worker in usable)
-        return [
-            f"No worker is large enough: workers have at most {most[0]} core(s) and {most[1]} MiB. Add a larger worker or request less."
-        ]
-    free = {worker.id: counted(worker.resources_free) for worker in large} if needs else {}
-    if any(worker.cores_free >= cores and worker.memory_free >= memory and covers(free.get(worker.id, {}), needs) for worker in large):
-        return ["A worker has enough free capacity, so it will be scheduled next."]
-    best = max(large, key=lambda worker: ([free[worker.id][name] for name, _ in needs], worker.cores_free, worker.memory_free))
-    also = "".join(f", {free[best.id][name]} of {len(best.info.resources[name])} {name}" for name, _ in needs)
-    return [
-        f"{len(large)} of {len(usable)} ALIVE worker(s) are large enough, but all are busy; {best.id} has {best.cores_free} core(s) and"
-        f" {best.memory_free} MiB{also} free.",
-        *_holders(cluster, large, needs),
-    ]
-
-
-def _lacking(usable: list[Worker], needs: Needs, each: str) -> list[str]:
-    """Explain which custom resources no worker has enough of."""
-    sentences = []
-    for name, amount in needs:
-        having = sorted(((len(worker.info.resources.get(name, ())), worker.id) for worker in usable), reverse=True)
-        most = having[0][0]
-        if most >= amount:
-            continue
-        if not most:
-            sentences.append(f"It requests {amount} {name}{each}; no worker has any (spark.worker.resource.{name}.amount).")
-            continue
-        others = ", ".join(f"{worker_id} has {count}" for count, worker_id in having[:NAMED])
-        sentences.append(f"It requests {amount} {name}{each}; the largest worker has {most} ({others}).")
-    return sentences or [f"It requests {custom.in_words(needs)}{each}; no single worker has all of these resources."]
-
-
-def _holders(cluster: ClusterState, workers: list[Worker], needs: Needs = ()) -> list[str]:
-    """Return a sentence that lists the applications and drivers running on these workers, with the largest consumer first.
-
-    Consumers are compared by their use of the custom resources in `needs`, and then by cores.
-    """
-    held: dict[str, list[int]] = {}
-    for worker in workers:
-        for ref, (cores, memory) in worker.occupied.items():
-            theirs = worker.held.get(ref, {})
-            size = (*(len(theirs.get(name, ())) for name, _ in needs), cores, memory)
-            held[ref.owner] = [before + more for before, more in zip(held.get(ref.owner, [0] * len(size)), size, strict=True)]
-    most = sorted(held, key=lambda owner: held[owner], reverse=True)
-
-    def what(owner: str) -> str:
-        *amounts, cores, memory = held[owner]
-        also = "".join(f" and {amount} {name}" for amount, (name, _) in zip(amounts, needs, strict=True) if amount)
-        return f"{_named(cluster, owner)} has {cores} core(s) and {memory} MiB{also}"
-
-    sentences = [what(owner) for owner in most[:NAMED]]
-    if not sentences:
-        return []
-    return [f"On these workers, {'; '.join(sentences)}{f'; {len(most) - NAMED} more use the rest' if len(most) > NAMED else ''}."]
-
-
-def _named(cluster: ClusterState, owner: str) -> str:
-    """Return an application's or driver's id and name, with a note if the application has no core limit."""
-    app = cluster.applications.get(owner)
-    if app is None:
-        driver = cluster.drivers.get(owner)
-        return f"{owner} ({driver.title[:TITLE_LENGTH]})" if driver is not None and driver.title else owner
-    description = app.description
-    label = f"{description.name}, user {description.user}" if description.user else description.name
-    unlimited = description.max_cores is None and cluster.policy.default_cores is None
-    return f"{owner} ({label}{', no core limit: neither spark.cores.max nor spark.deploy.defaultCores is set' if unlimited else ''})"
-
-
-def _version(line: str) -> tuple[tuple[int, str], ...]:
-    """Return the sort key of a Spark minor version, so that 3.10 sorts after 3.9."""
-    return tuple((int(part), "") if part.isascii() and part.isdigit() else (-1, part) for part in line.split("."))
+    return sentences + (limits or explain_capacity(cluster, request))
 
 
 def _explain_application(cluster: ClusterState, app: Application, now: Now) -> list[str]:
@@ -442,8 +316,9 @@ def _explain_application(cluster: ClusterState, app: Application, now: Now) -> l
         else:
             more = f", {custom.in_words(wanted.needs)}" if wanted.needs else ""
             sentences.append(f"{name} is waiting for more executors with {wanted.unit} core(s) and {wanted.memory_mb} MiB{more}.")
-            limits = explain_sharing.queue_limits(cluster, app.id, custom.request_of(wanted.shape, cluster.ledger.queue_of(app)))
-            sentences += limits or _capacity(cluster, wanted.unit, wanted.memory_mb, wanted.line, wanted.needs, " per executor")
+            request = custom.request_of(wanted.shape, cluster.ledger.queue_of(app))
+            limits = explain_sharing.queue_limits(cluster, app.id, request)
+            sentences += limits or explain_capacity(cluster, request, " per executor")
     for (worker_id, profile_id), hold in list(app.holds.items())[:NAMED]:
         if cluster.is_parked(app.id, profile_id) and hold.until_s > now.boot_s:
             sentences.append(

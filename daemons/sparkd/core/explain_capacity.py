@@ -1,0 +1,162 @@
+"""The sentences of `sparkd explain` about why no worker has capacity for a driver or an executor."""
+
+from __future__ import annotations
+
+from .entities import DEFAULTS, DISCONNECT_TIMEOUTS, JOB_OPTIONS, OWN, UPLOADS, Worker
+from .resources import Needs, Request, counted, covers, in_words
+from .state import ClusterState
+from .values import OR
+
+#: Maximum number of workers, applications or drivers that an explanation lists by name.
+NAMED = 5
+#: Maximum length of a driver's title in an explanation or a summary. A submission can make the title hundreds of kilobytes long.
+TITLE_LENGTH = 200
+
+
+_FEATURE_NAMES = {
+    UPLOADS: "uploaded files",
+    JOB_OPTIONS: "--retries, --exclusive and --grace-period",
+    DEFAULTS: "spark_inherit_defaults",
+    DISCONNECT_TIMEOUTS: "--disconnect-timeout",
+}
+
+
+def explain_capacity(cluster: ClusterState, request: Request, each: str = "") -> list[str]:
+    """Return sentences that explain why no worker has capacity for a request.
+
+    each: a suffix for amounts, which is " per executor" for an application.
+    """
+    usable = [worker for worker in cluster.workers.values() if worker.usable]
+    aside = [worker for worker in cluster.workers.values() if worker.set_aside and worker.connected and not worker.usable]
+    sentences = [f"Worker {worker.id} is excluded: {worker.set_aside}." for worker in aside[:NAMED]]
+    if len(aside) > NAMED:
+        sentences.append(f"{len(aside) - NAMED} more worker(s) are excluded.")
+    if usable:
+        return sentences + _explain_fit(cluster, usable, request, each)
+    states = ", ".join(f"{worker.id} {worker.state}" for worker in list(cluster.workers.values())[:NAMED] if worker not in aside)
+    return [*sentences, f"No {'other ' if aside else ''}worker is ALIVE{f' ({states})' if states else ''}."]
+
+
+def _explain_fit(cluster: ClusterState, usable: list[Worker], request: Request, each: str) -> list[str]:
+    """Narrow the workers down by one requirement after another, and explain the first requirement that no worker meets."""
+    line = request.line
+    if OR in line:
+        return [f"The master is checking whether the application uses Spark {line}, because workers have more than one of these versions."]
+    compatible = [worker for worker in usable if _supports(worker, line)]
+    if not compatible:
+        return [_explain_incompatible(usable, line)]
+    equipped = [worker for worker in compatible if covers(counted(worker.info.resources), request.needs)]
+    if not equipped:
+        return _explain_missing_resources(compatible, request.needs, each)
+    large = [worker for worker in equipped if worker.info.cores >= request.cores and worker.info.memory_mb >= request.memory_mb]
+    if not large:
+        return [_explain_too_small(equipped, request.needs)]
+    if any(_has_free_capacity(worker, request) for worker in large):
+        return ["A worker has enough free capacity, so it will be scheduled next."]
+    least_busy = _describe_least_busy(large, request.needs)
+    return [
+        f"{len(large)} of {len(compatible)} ALIVE worker(s) are large enough, but all are busy; {least_busy}.",
+        *_holders(cluster, large, request.needs),
+    ]
+
+
+def _supports(worker: Worker, line: str) -> bool:
+    """Return whether a worker meets a request's `line`: OWN for sparkd, a feature, a Spark minor version, or "" for any worker."""
+    if line == OWN:
+        return worker.journals
+    if line in _FEATURE_NAMES:
+        return line in worker.info.features
+    return not line or line in worker.info.spark_lines
+
+
+def _explain_incompatible(workers: list[Worker], line: str) -> str:
+    if line == OWN:
+        return "It is waiting for a sparkd worker. All available workers are Apache Spark Workers, which can run only jars."
+    if line in _FEATURE_NAMES:
+        return f"It is waiting for a worker that supports {_FEATURE_NAMES[line]}. Upgrade sparkd on the workers."
+    versions = sorted({version for worker in workers for version in worker.info.spark_lines}, key=_version)
+    return f"It is waiting for a worker with Spark {line}; the workers have {', '.join(versions) or 'no Spark'}."
+
+
+def _explain_too_small(workers: list[Worker], needs: Needs) -> str:
+    if needs:
+        largest = max(workers, key=lambda worker: (worker.info.cores, worker.info.memory_mb))
+        size = f"{largest.id} has {largest.info.cores} core(s) and {largest.info.memory_mb} MiB"
+        return f"None of the {len(workers)} worker(s) with {in_words(needs)} is large enough: {size}."
+    cores = max(worker.info.cores for worker in workers)
+    memory_mb = max(worker.info.memory_mb for worker in workers)
+    return f"No worker is large enough: workers have at most {cores} core(s) and {memory_mb} MiB. Add a larger worker or request less."
+
+
+def _has_free_capacity(worker: Worker, request: Request) -> bool:
+    if worker.cores_free < request.cores or worker.memory_free < request.memory_mb:
+        return False
+    return covers(counted(worker.resources_free), request.needs)
+
+
+def _describe_least_busy(workers: list[Worker], needs: Needs) -> str:
+    """Describe the worker with the most free capacity. The custom resources in `needs` count first, then cores, then memory."""
+
+    def free_capacity(worker: Worker) -> tuple[list[int], int, int]:
+        return [len(worker.resources_free[name]) for name, _ in needs], worker.cores_free, worker.memory_free
+
+    best = max(workers, key=free_capacity)
+    resources = "".join(f", {len(best.resources_free[name])} of {len(best.info.resources[name])} {name}" for name, _ in needs)
+    return f"{best.id} has {best.cores_free} core(s) and {best.memory_free} MiB{resources} free"
+
+
+def _explain_missing_resources(usable: list[Worker], needs: Needs, each: str) -> list[str]:
+    """Explain which custom resources no worker has enough of."""
+    sentences = []
+    for name, amount in needs:
+        having = sorted(((len(worker.info.resources.get(name, ())), worker.id) for worker in usable), reverse=True)
+        most = having[0][0]
+        if most >= amount:
+            continue
+        if not most:
+            sentences.append(f"It requests {amount} {name}{each}; no worker has any (spark.worker.resource.{name}.amount).")
+            continue
+        others = ", ".join(f"{worker_id} has {count}" for count, worker_id in having[:NAMED])
+        sentences.append(f"It requests {amount} {name}{each}; the largest worker has {most} ({others}).")
+    return sentences or [f"It requests {in_words(needs)}{each}; no single worker has all of these resources."]
+
+
+def _holders(cluster: ClusterState, workers: list[Worker], needs: Needs = ()) -> list[str]:
+    """Return a sentence that lists the applications and drivers running on these workers, with the largest consumer first.
+
+    Consumers are compared by their use of the custom resources in `needs`, and then by cores.
+    """
+    held: dict[str, list[int]] = {}
+    for worker in workers:
+        for ref, (cores, memory) in worker.occupied.items():
+            theirs = worker.held.get(ref, {})
+            size = (*(len(theirs.get(name, ())) for name, _ in needs), cores, memory)
+            held[ref.owner] = [before + more for before, more in zip(held.get(ref.owner, [0] * len(size)), size, strict=True)]
+    most = sorted(held, key=lambda owner: held[owner], reverse=True)
+
+    def what(owner: str) -> str:
+        *amounts, cores, memory = held[owner]
+        also = "".join(f" and {amount} {name}" for amount, (name, _) in zip(amounts, needs, strict=True) if amount)
+        return f"{_named(cluster, owner)} has {cores} core(s) and {memory} MiB{also}"
+
+    sentences = [what(owner) for owner in most[:NAMED]]
+    if not sentences:
+        return []
+    return [f"On these workers, {'; '.join(sentences)}{f'; {len(most) - NAMED} more use the rest' if len(most) > NAMED else ''}."]
+
+
+def _named(cluster: ClusterState, owner: str) -> str:
+    """Return an application's or driver's id and name, with a note if the application has no core limit."""
+    app = cluster.applications.get(owner)
+    if app is None:
+        driver = cluster.drivers.get(owner)
+        return f"{owner} ({driver.title[:TITLE_LENGTH]})" if driver is not None and driver.title else owner
+    description = app.description
+    label = f"{description.name}, user {description.user}" if description.user else description.name
+    unlimited = description.max_cores is None and cluster.policy.default_cores is None
+    return f"{owner} ({label}{', no core limit: neither spark.cores.max nor spark.deploy.defaultCores is set' if unlimited else ''})"
+
+
+def _version(line: str) -> tuple[tuple[int, str], ...]:
+    """Return the sort key of a Spark minor version, so that 3.10 sorts after 3.9."""
+    return tuple((int(part), "") if part.isascii() and part.isdigit() else (-1, part) for part in line.split("."))
