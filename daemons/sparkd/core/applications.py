@@ -300,32 +300,39 @@ def report(cluster: ClusterState, worker: Worker, process: ProcessReport, now: N
             return False
         executor = stale_restore.adopt_executor(cluster, worker, process, now)
         sync_demands(cluster, cluster.applications[executor.app_id])
-    application = cluster.applications[executor.app_id]
     if process.resources and not executor.resources:  # Records written by an earlier release have no resources.
         executor.resources = process.resources
         cluster.touch("executor", f"{executor.app_id}.{executor.id}")
     event = REPORTS[process.state]
-    if event is None:
-        return True
     if event is ExecutorEvent.RUNNING:
-        fresh = executor.state is ExecutorState.LAUNCHING
-        executor.started_ms = process.started_ms or executor.started_ms or now.wall_ms
-        cluster.move_executor(executor, event, now)
-        backoff.runs(cluster, worker, executor.ref, now)
-        if fresh:
-            cluster.effect(NotifyApplication(application.id, "executor_updated", executor.id, worker.id, state=executor.state))
-        return True
-    expected = executor.state is ExecutorState.DECOMMISSIONED or event is ExecutorEvent.LOST or worker.info.ailment != ""
+        _report_running(cluster, executor, worker, process, now)
+    elif event is not None:
+        _report_exit(cluster, executor, worker, process, event, now)
+    return True
+
+
+def _report_running(cluster: ClusterState, executor: Executor, worker: Worker, process: ProcessReport, now: Now) -> None:
+    """Record that an executor is running, and notify its application after the first such report."""
+    was_launching = executor.state is ExecutorState.LAUNCHING
+    executor.started_ms = process.started_ms or executor.started_ms or now.wall_ms
+    cluster.move_executor(executor, ExecutorEvent.RUNNING, now)
+    backoff.runs(cluster, worker, executor.ref, now)
+    if was_launching:
+        cluster.effect(NotifyApplication(executor.app_id, "executor_updated", executor.id, worker.id, state=executor.state))
+
+
+def _report_exit(cluster: ClusterState, executor: Executor, worker: Worker, process: ProcessReport, event: ExecutorEvent, now: Now) -> None:
+    """Remove an executor that has ended, notify its application, and count a failure against the worker or the application."""
+    application = cluster.applications[executor.app_id]
+    failed = process.exit_code != 0 and not application.silent
+    caused_by_worker = executor.state is ExecutorState.DECOMMISSIONED or event is ExecutorEvent.LOST or worker.info.ailment != ""
     unstarted = event is ExecutorEvent.LOST and executor.state is ExecutorState.LAUNCHING
     worked = is_stable(executor, now) or process.exit_code == 0
     if unstarted:
-        why = process.message or "it could not start an executor"
-        backoff.exclude_worker(cluster, worker, why, now, user=application.description.owner)
-        if cluster.policy.separate_users:  # The worker may not be excluded, so the application must avoid it.
-            backoff.record_startup_failure(cluster, application, executor, now, why, own_fault=True)
+        _avoid_worker(cluster, application, executor, worker, process.message or "it could not start an executor", now)
     elif worked:
         backoff.worked(cluster, worker, executor.ref)
-    if unstarted or (process.exit_code != 0 and event is not ExecutorEvent.KILLED and not application.silent):
+    if unstarted or (failed and event is not ExecutorEvent.KILLED):
         cluster.counters["executor_failures"] += 1
     executor_failures.record_exit(cluster, executor, worker, process)
     _end(cluster, application, executor, event, now, process.exit_code, process.message)
@@ -341,12 +348,18 @@ def report(cluster: ClusterState, worker: Worker, process: ProcessReport, now: N
             host=worker.info.host if executor.state is ExecutorState.LOST and not unstarted else "",
         )
     )
-    if process.exit_code != 0 and not expected and not application.silent:
+    if failed and not caused_by_worker:
         if not worked:
             backoff.record_startup_failure(cluster, application, executor, now, process.message, own_fault=bool(process.over_limit))
         _count_failure(cluster, application, executor.profile_id, now)
     sync_demands(cluster, application)
-    return True
+
+
+def _avoid_worker(cluster: ClusterState, application: Application, executor: Executor, worker: Worker, why: str, now: Now) -> None:
+    """Keep new executors away from a worker that could not start an executor."""
+    backoff.exclude_worker(cluster, worker, why, now, user=application.description.owner)
+    if cluster.policy.separate_users:  # The worker may not be excluded, so the application must avoid it.
+        backoff.record_startup_failure(cluster, application, executor, now, why, own_fault=True)
 
 
 def _count_failure(cluster: ClusterState, application: Application, profile_id: int, now: Now) -> None:

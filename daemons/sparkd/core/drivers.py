@@ -63,54 +63,89 @@ def submit(cluster: ClusterState, event: SubmitDriver, now: Now) -> None:
         cluster.counters["duplicate_submissions"] += 1
         cluster.effect(Answer(event.token, True, f"Driver successfully submitted as {known}", known, existing=True))
         return
-    description = event.description
+    description = _normalize(event.description)
+    why = _validate_submission(cluster, description, event.request_id)
+    if why:
+        _reject(cluster, Answer(event.token, False, why))
+        return
+    driver = _create_driver(cluster, description, event.request_id, now)
+    rejection = _check_exclusive_name(cluster, driver, event.token) or _check_limits(cluster, driver, event.token, now)
+    if rejection:
+        _reject(cluster, rejection)
+        return
+    _accept(cluster, driver, event, now)
+
+
+def _normalize(description: DriverDescription) -> DriverDescription:
+    """Return the description with its chosen queue, and with the submitter's name shortened for storage."""
     queue = chosen_queue(description)
     if queue or description.submitted_by:
-        description = replace(description, queue=queue, submitted_by=shortened(description.submitted_by))
-    why = _validate(description) or queues.validate_name(cluster.policy.queues, queue)
-    why = why or job_options.problem(description, cluster.policy.max_grace_s)
-    if len(event.request_id) > MAX_REQUEST_ID:
-        why = f"the request id is {len(event.request_id)} characters long; the limit is {MAX_REQUEST_ID}"
-    if why:
-        cluster.counters["refused_submissions"] += 1
-        cluster.effect(Answer(event.token, False, why))
-        return
+        return replace(description, queue=queue, submitted_by=shortened(description.submitted_by))
+    return description
+
+
+def _validate_submission(cluster: ClusterState, description: DriverDescription, request_id: str) -> str:
+    """Return why a submission is invalid, or ""."""
+    if len(request_id) > MAX_REQUEST_ID:
+        return f"the request id is {len(request_id)} characters long; the limit is {MAX_REQUEST_ID}"
+    return (
+        _validate(description)
+        or queues.validate_name(cluster.policy.queues, description.queue)
+        or job_options.problem(description, cluster.policy.max_grace_s)
+    )
+
+
+def _create_driver(cluster: ClusterState, description: DriverDescription, request_id: str, now: Now) -> Driver:
+    """Return a driver with the next free id, without adding it to the cluster."""
     if cluster.policy.memory_limits:
         description = memory_limits.limited_driver(description)
     number = cluster.numbers.drivers
     driver_id = ids.driver_id(cluster.policy, now.wall_ms, number, lambda taken: cluster.find_driver(taken) is not None)
     if cluster.policy.driver_id_as_app_name:
         description = replace(description, properties={**description.properties, "spark.app.name": driver_id})
-    driver = Driver(driver_id, number, description, now.wall_ms, request_id=scoped(description.owner, event.request_id))
-    if (holders := cluster.holders(driver)) and not description.replace:
-        cluster.counters["refused_submissions"] += 1
-        why = f"The exclusive name {description.exclusive!r} is in use by {' and '.join(f'{one.id} ({one.state})' for one in holders)}."
+    return Driver(driver_id, number, description, now.wall_ms, request_id=scoped(description.owner, request_id))
+
+
+def _check_exclusive_name(cluster: ClusterState, driver: Driver, token: int) -> Answer | None:
+    """Return a rejection if other drivers hold the new driver's exclusive name, and it may not replace them."""
+    holders = cluster.holders(driver)
+    if holders and not driver.description.replace:
+        names = " and ".join(f"{holder.id} ({holder.state})" for holder in holders)
         advice = attempts.holder_warning(cluster, driver) or "Wait until it has ended, or pass --replace to stop it."
-        cluster.effect(Answer(event.token, False, f"{why} {advice}", holders[0].id))
-        return
-    stops_work = any(one.is_wanted and one.state is not DriverState.SUBMITTED for one in holders)
-    if stops_work and (why := replacement.size_problem(cluster, driver)):
-        cluster.counters["refused_submissions"] += 1
-        cluster.effect(Answer(event.token, False, why))
-        return
+        return Answer(token, False, f"The exclusive name {driver.description.exclusive!r} is in use by {names}. {advice}", holders[0].id)
+    stops_work = any(holder.is_wanted and holder.state is not DriverState.SUBMITTED for holder in holders)
+    if not stops_work:
+        return None
+    why = replacement.size_problem(cluster, driver)
+    return Answer(token, False, why) if why else None
+
+
+def _check_limits(cluster: ClusterState, driver: Driver, token: int, now: Now) -> Answer | None:
+    """Return a rejection if the queue or the store is full."""
     why = limits.admit_driver(cluster, driver, now)
-    if why:
-        cluster.counters["refused_submissions"] += 1
-        cluster.effect(Answer(event.token, False, why, full=True))
-        return
-    cluster.numbers = replace(cluster.numbers, drivers=number + 1)
+    return Answer(token, False, why, full=True) if why else None
+
+
+def _reject(cluster: ClusterState, rejection: Answer) -> None:
+    cluster.counters["refused_submissions"] += 1
+    cluster.effect(rejection)
+
+
+def _accept(cluster: ClusterState, driver: Driver, event: SubmitDriver, now: Now) -> None:
+    """Store and queue a new driver, and respond with its id."""
+    cluster.numbers = replace(cluster.numbers, drivers=driver.number + 1)
     cluster.add_driver(driver)
     if event.request_id:
-        cluster.requests.add(driver.request_id, driver_id)
+        cluster.requests.add(driver.request_id, driver.id)
     cluster.index_driver(driver)
     cluster.touch("meta", "counters")
-    cluster.touch("driver", driver_id)
-    cluster.note(f"driver {driver_id}", "-", driver.state, "submitted")
+    cluster.touch("driver", driver.id)
+    cluster.note(f"driver {driver.id}", "-", driver.state, "submitted")
     cluster.counters["submissions"] += 1
     enqueue(cluster, driver, now)
     _set_timeout(cluster, driver, now)
     warning = attempts.holder_warning(cluster, driver)
-    cluster.effect(Answer(event.token, True, f"Driver successfully submitted as {driver_id}", driver_id, warning=warning))
+    cluster.effect(Answer(event.token, True, f"Driver successfully submitted as {driver.id}", driver.id, warning=warning))
 
 
 def enqueue(cluster: ClusterState, driver: Driver, now: Now) -> None:
@@ -342,62 +377,83 @@ def _report_current_attempt(
     if process.resources and not driver.resources:  # Records written by an earlier release have no resources.
         driver.resources = process.resources
         cluster.touch("driver", driver.id)
-    if event is DriverEvent.LOST_SUPERVISED:
-        if process.evicted:
-            _note_expired_timeout(driver, now)
-        if _continues_elsewhere(driver, process):
-            relaunch(cluster, driver, now, f"worker {worker.id} cannot continue running it: {process.message}")
-            return
-        event = DriverEvent.KILLED if driver.kill_requested else DriverEvent.FAILED
-    if event is DriverEvent.NOT_STARTED and not driver.kill_requested:
-        backoff.exclude_worker(cluster, worker, process.message or "it could not start a driver", now, user=driver.description.owner)
-        driver.unstarted += 1
-        relaunch(cluster, driver, now, f"worker {worker.id} could not start it: {process.message}", event)
-        # The driver is back in the queue. After its second failed start, delay each retry. The driver's own files may be filling the
-        # disks, and immediate retries would then fill the disk of one worker after another.
-        if driver.unstarted > 1:
-            cluster.enqueue(driver, now.boot_s + backoff.pause_s(driver.unstarted))
-        return
-    if event is DriverEvent.NOT_STARTED:
-        event = DriverEvent.NEVER_STARTED
     if event is DriverEvent.STARTED:
-        new_run = process.runs > driver.runs
-        if new_run and (process.runs > 1 or (driver.backoff_s and driver.description.supervise)):
-            crash_loop.record_restart(driver, process.started_ms or now.wall_ms)
-            if driver.claim and not crash_loop.in_crash_loop(driver, now.wall_ms):
-                cluster.restarting[driver.id] = None
-        _copy_progress(driver, process)
-        driver.confirmed = True
-        backoff.runs(cluster, worker, driver.ref, now)
-        if driver.state is DriverState.UNKNOWN or new_run or driver.message == uploads.WAITING:
-            driver.message = ""
-        if process.awaits_uploads:
-            driver.message = uploads.WAITING
-        if process.backoff_s and process.exit_code is None:  # No log has the reason for a failed start.
-            driver.message = process.message
-        cluster.move_driver(driver, event, now, f"attempt {driver.attempt} is running on {worker.id}")
-        if new_run:
-            # Store that the driver has started. A worker can lose its own record of started processes. Without this write, the next leader
-            # would then assume that the launch command never arrived, and would start the driver a second time.
-            cluster.touch("driver", driver.id)
-        if process.backoff_s and _should_move(cluster, driver, process.backoff_s):
-            cause = f"it failed repeatedly on worker {worker.id}: {process.message}"
-            relaunch(cluster, driver, now, cause, ended=False, backoff_s=min(process.backoff_s, crash_loop.MAX_BACKOFF_S))
+        _report_running(cluster, driver, worker, process, now)
+    elif event is DriverEvent.NOT_STARTED:
+        _report_failed_start(cluster, driver, worker, process, now)
+    elif event is DriverEvent.LOST_SUPERVISED:
+        _report_interruption(cluster, driver, worker, process, now)
+    else:
+        _report_exit(cluster, driver, worker, process, event, now)
+
+
+def _report_running(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
+    """Record that a driver is running. A supervised driver that keeps failing moves to another worker."""
+    new_run = process.runs > driver.runs
+    follows_failure = process.runs > 1 or (driver.backoff_s and driver.description.supervise)
+    if new_run and follows_failure:
+        crash_loop.record_restart(driver, process.started_ms or now.wall_ms)
+        if driver.claim and not crash_loop.in_crash_loop(driver, now.wall_ms):
+            cluster.restarting[driver.id] = None
+    _copy_progress(driver, process)
+    driver.confirmed = True
+    backoff.runs(cluster, worker, driver.ref, now)
+    _update_running_message(driver, process, new_run)
+    cluster.move_driver(driver, DriverEvent.STARTED, now, f"attempt {driver.attempt} is running on {worker.id}")
+    if new_run:
+        # Store that the driver has started. A worker can lose its own record of started processes. Without this write, the next leader
+        # would then assume that the launch command never arrived, and would start the driver a second time.
+        cluster.touch("driver", driver.id)
+    if process.backoff_s and _should_move(cluster, driver, process.backoff_s):
+        cause = f"it failed repeatedly on worker {worker.id}: {process.message}"
+        relaunch(cluster, driver, now, cause, ended=False, backoff_s=min(process.backoff_s, crash_loop.MAX_BACKOFF_S))
+
+
+def _update_running_message(driver: Driver, process: ProcessReport, new_run: bool) -> None:
+    """Set the driver's message to the reason for a delay, or clear an outdated message."""
+    if process.backoff_s and process.exit_code is None:  # No log has the reason for a failed start.
+        driver.message = process.message
+    elif process.awaits_uploads:
+        driver.message = uploads.WAITING
+    elif driver.state is DriverState.UNKNOWN or new_run or driver.message == uploads.WAITING:
+        driver.message = ""
+
+
+def _report_failed_start(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
+    """Exclude a worker that could not start a driver, and queue the driver again, unless a kill was requested."""
+    if driver.kill_requested:
+        _report_exit(cluster, driver, worker, process, DriverEvent.NEVER_STARTED, now)
         return
+    backoff.exclude_worker(cluster, worker, process.message or "it could not start a driver", now, user=driver.description.owner)
+    driver.unstarted += 1
+    relaunch(cluster, driver, now, f"worker {worker.id} could not start it: {process.message}", DriverEvent.NOT_STARTED)
+    # The driver is back in the queue. After its second failed start, delay each retry. The driver's own files may be filling the
+    # disks, and immediate retries would then fill the disk of one worker after another.
+    if driver.unstarted > 1:
+        cluster.enqueue(driver, now.boot_s + backoff.pause_s(driver.unstarted))
+
+
+def _report_interruption(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, now: Now) -> None:
+    """Relaunch a driver that its worker can no longer run, or treat the report as an exit."""
+    if process.evicted:
+        _note_expired_timeout(driver, now)
+    if _continues_elsewhere(driver, process):
+        relaunch(cluster, driver, now, f"worker {worker.id} cannot continue running it: {process.message}")
+    else:
+        event = DriverEvent.KILLED if driver.kill_requested else DriverEvent.FAILED
+        _report_exit(cluster, driver, worker, process, event, now)
+
+
+def _report_exit(cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, event: DriverEvent, now: Now) -> None:
+    """Retry or complete a driver whose current attempt has ended."""
     _copy_progress(driver, process)
     if event is not DriverEvent.ERROR:
         backoff.worked(cluster, worker, driver.ref)
     if event in (DriverEvent.FAILED, DriverEvent.ERROR) and driver.may_retry:
         _retry(cluster, driver, now, f"it failed on worker {worker.id}: {process.message}")
         return
-    _end(
-        cluster,
-        driver,
-        event,
-        now,
-        process.message,
-        f"{event}, exit code {exit_status(process.exit_code)}" if process.exit_code is not None else event,
-    )
+    cause = event if process.exit_code is None else f"{event}, exit code {exit_status(process.exit_code)}"
+    _end(cluster, driver, event, now, process.message, cause)
 
 
 def _continues_elsewhere(driver: Driver, process: ProcessReport) -> bool:

@@ -35,9 +35,7 @@ def register(cluster: ClusterState, event: WorkerRegistered, now: Now) -> None:
     info = event.worker
     if cluster.policy.memory_limits and LIMITS not in info.features:
         info = replace(info, ailment="it cannot enforce memory limits; run site.yml to upgrade it and to install the launcher")
-    why = _validate(info) or _address_in_use(cluster, info)
-    if cluster.policy.separate_users != (USERS in info.features):
-        why = "masters and workers must agree on spark.sparkd.separateUsers, and need a release of sparkd that has this key"
+    why = _validate_separate_users(cluster, info) or _validate(info) or _address_in_use(cluster, info)
     if why:
         cluster.counters["refused_workers"] += 1
         cluster.note(f"worker {info.id}", "-", "refused", why)
@@ -52,32 +50,11 @@ def register(cluster: ClusterState, event: WorkerRegistered, now: Now) -> None:
         backoff.end_exclusion(cluster, worker, "it registered again")
     versions_changed = worker is not None and set(worker.lines) != set(lines_of(info))
     if worker is None:
-        worker = cluster.workers[info.id] = Worker(info, registered_ms=now.wall_ms)
-        cluster.capacity.add(info.id, worker.lines)
-        cluster.touch("worker", info.id)
-        cluster.counters["new_workers"] += 1
+        worker = _add_worker(cluster, info, now)
     elif worker.info != info:
-        if worker.info.ailment and not info.ailment:
-            backoff.end_exclusion(cluster, worker, "it can start processes again")
-        if cluster.worker_at.get(worker.address) == worker.id:
-            del cluster.worker_at[worker.address]
-        worker.info = info
-        cluster.capacity.add(info.id, worker.lines)
-        cluster.touch("worker", info.id)
-    cluster.worker_at[worker.address] = worker.id
-    worker.connected = True
-    cluster.deadlines.drop(_silence_key(worker))
-    _record_heartbeat(worker, now)
-    cluster.watch(worker, now.boot_s + cluster.policy.worker_timeout_s)
-    cluster.move_worker(worker, WorkerEvent.REGISTERED_DECOMMISSIONED if info.decommissioned else WorkerEvent.REGISTERED, now)
-    accept_index = cluster.effects_so_far
-    running = _apply_reports(cluster, worker, event.processes, now)
-    drop = tuple(ref for ref, wanted in running.items() if not wanted)
-    acknowledged = max((process.seq for process in event.processes), default=0)
-    cluster.effect_at(accept_index, AcceptWorker(worker.id, drop, acknowledged))
-    for app_id in worker.missed:
-        cluster.effect(ForgetApplication(worker.id, app_id))
-    worker.missed.clear()
+        _update_info(cluster, worker, info)
+    _mark_connected(cluster, worker, now)
+    _accept(cluster, worker, event.processes, now)
     reported = {process.ref for process in event.processes}
     _release_unreported(cluster, worker, reported)
     drivers.reconcile(cluster, worker, reported, now, again)
@@ -87,6 +64,55 @@ def register(cluster: ClusterState, event: WorkerRegistered, now: Now) -> None:
     cluster.sync_capacity(worker)
     if versions_changed:
         cluster.offer(worker)
+
+
+def _add_worker(cluster: ClusterState, info: WorkerInfo, now: Now) -> Worker:
+    worker = Worker(info, registered_ms=now.wall_ms)
+    cluster.workers[info.id] = worker
+    cluster.capacity.add(info.id, worker.lines)
+    cluster.touch("worker", info.id)
+    cluster.counters["new_workers"] += 1
+    return worker
+
+
+def _update_info(cluster: ClusterState, worker: Worker, info: WorkerInfo) -> None:
+    """Store a known worker's changed description, and release its previous address."""
+    if worker.info.ailment and not info.ailment:
+        backoff.end_exclusion(cluster, worker, "it can start processes again")
+    if cluster.worker_at.get(worker.address) == worker.id:
+        del cluster.worker_at[worker.address]
+    worker.info = info
+    cluster.capacity.add(info.id, worker.lines)
+    cluster.touch("worker", info.id)
+
+
+def _mark_connected(cluster: ClusterState, worker: Worker, now: Now) -> None:
+    """Record a registered worker's address and state, and restart the worker timeout."""
+    cluster.worker_at[worker.address] = worker.id
+    worker.connected = True
+    cluster.deadlines.drop(_silence_key(worker))
+    _record_heartbeat(worker, now)
+    cluster.watch(worker, now.boot_s + cluster.policy.worker_timeout_s)
+    cluster.move_worker(worker, WorkerEvent.REGISTERED_DECOMMISSIONED if worker.info.decommissioned else WorkerEvent.REGISTERED, now)
+
+
+def _accept(cluster: ClusterState, worker: Worker, processes: tuple[ProcessReport, ...], now: Now) -> None:
+    """Apply a registration's process reports, and send the acceptance and the applications that have finished in the meantime."""
+    # The acceptance depends on the reports, but the worker must receive it before any command that the reports cause.
+    accept_index = cluster.effects_so_far
+    running = _apply_reports(cluster, worker, processes, now)
+    drop = tuple(ref for ref, wanted in running.items() if not wanted)
+    acknowledged = max((process.seq for process in processes), default=0)
+    cluster.effect_at(accept_index, AcceptWorker(worker.id, drop, acknowledged))
+    for app_id in worker.missed:
+        cluster.effect(ForgetApplication(worker.id, app_id))
+    worker.missed.clear()
+
+
+def _validate_separate_users(cluster: ClusterState, info: WorkerInfo) -> str:
+    if cluster.policy.separate_users != (USERS in info.features):
+        return "masters and workers must agree on spark.sparkd.separateUsers, and need a release of sparkd that has this key"
+    return ""
 
 
 def _validate(info: WorkerInfo) -> str:
