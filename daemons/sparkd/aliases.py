@@ -141,6 +141,7 @@ NAMES: dict[str, dict[str, str]] = {
     "commands.up": {"Events": "EventPrinter"},
     "config.files": {"SAID_LINES": "OUTPUT_LINES", "SAID_CHARACTERS": "OUTPUT_LINE_LENGTH"},
     "config.loader": {"Found": "ParsedConfig"},
+    "config.queues": {"with_queues": "config.loader:with_queues"},
     "config.sources": {"Found": "ParsedConfig", "Mistake": "InvalidValue", "judge": "validate_layers"},
     "config.values": {"Whole": "IntegerRange"},
     "coordination.backup": {"NUMBER_MOST": "MAX_EPOCH_NUMBER", "PER_SECOND": "EPOCH_GROWTH_PER_S", "living": "active_ids"},

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from ..core.values import Policy
+from ..core.values import DEFAULT_QUEUE, Policy, Queue
 from ..settings import (
     LogLimits,
     MasterSettings,
@@ -30,7 +31,8 @@ from .keys import JWS_FILTER, JWS_KEY, JWS_KEYS_FILE, Role
 from .logs import executor_logs
 from .metrics import read_sinks
 from .precedence import PORTABLE_FILE
-from .queues import with_queues
+from .queues import NO_SUCH_KEY, fractions, parse_queues
+from .queues import PREFIX as QUEUE_PREFIX
 from .resources import requested
 from .security_keys import AUTHENTICATE, REST_KEY_FILE, SEPARATE_USERS, WEB_KEY_FILE
 from .shuffle import shuffle
@@ -38,6 +40,12 @@ from .sources import ConfigError, ParsedConfig, Setting, gather, problem, proper
 
 #: The cluster secret that is used if none is configured and all daemons use loopback addresses. It is public and provides no security.
 LOOPBACK_SECRET = b"loopback, without a secret"
+#: The key that each recovery mode requires, with a description of its value.
+_REQUIRED_BY_MODE = {
+    "FILESYSTEM": ("spark.deploy.recoveryDirectory", "a directory"),
+    "ZOOKEEPER": ("spark.deploy.zookeeper.url", "host:port of each server, as in z1:2181,z2:2181,z3:2181"),
+    "CUSTOM": ("spark.deploy.recoveryMode.factory", "a Python factory as module:attribute"),
+}
 
 
 def is_loopback(host: str) -> bool:
@@ -90,35 +98,13 @@ def _networks(found: ParsedConfig, has_credentials: bool) -> tuple[Any, ...]:
 def _recovery(found: ParsedConfig) -> RecoverySettings:
     mode: Mode = found.value("spark.deploy.recoveryMode") or RecoverySettings().mode
     state_dir = Path(found.value("spark.sparkd.stateDir") or ".")
-    needed = {
-        "FILESYSTEM": ("spark.deploy.recoveryDirectory", "a directory"),
-        "ZOOKEEPER": ("spark.deploy.zookeeper.url", "host:port of each server, as in z1:2181,z2:2181,z3:2181"),
-        "CUSTOM": ("spark.deploy.recoveryMode.factory", "a Python factory as module:attribute"),
-    }
-    if mode in needed and not found.value(needed[mode][0]):
-        found.wrong(needed[mode][0], f"required by spark.deploy.recoveryMode {mode}: {needed[mode][1]}")
-    url = found.value("spark.deploy.zookeeper.url") or ""
-    node = found.value("spark.deploy.zookeeper.dir") or RecoverySettings().zookeeper_dir
-    servers, slash, chroot = url.partition("/")
-    if url and (not all(v.endpoint(item.strip(), 2181) for item in servers.split(",")) or (slash and not chroot)):
-        found.wrong(
-            "spark.deploy.zookeeper.url",
-            "not valid; allowed: comma-separated host:port of each server and an optional chroot, as in z1:2181,z2:2181/spark",
-        )
-    if not re.fullmatch(r"(/[A-Za-z0-9_.-]+)+", node) or {".", ".."} & set(node.split("/")):
-        found.wrong("spark.deploy.zookeeper.dir", "not valid; allowed: a path like /spark")
-    factory = found.value("spark.deploy.recoveryMode.factory") or ""
-    if mode == "CUSTOM" and factory and not re.fullmatch(r"[A-Za-z_][\w.]*:[A-Za-z_][\w.]*", factory):
-        found.wrong(
-            "spark.deploy.recoveryMode.factory", "not valid; allowed: a Python factory as module:attribute (Java classes cannot be loaded)"
-        )
-    secret = ""
-    if found.value("spark.sparkd.zookeeper.secretFile"):
-        try:
-            secret = files.secret(Path(found.value("spark.sparkd.zookeeper.secretFile"))).decode("utf-8", "strict")
-        except (files.FileProblem, UnicodeDecodeError) as error:
-            found.wrong("spark.sparkd.zookeeper.secretFile", str(error))
-    directory, record = found.value("spark.deploy.recoveryDirectory"), found.value("spark.sparkd.latchRecord")
+    _check_required_key(found, mode)
+    url = _read_zookeeper_url(found)
+    _check_zookeeper_dir(found)
+    factory = _read_factory(found, mode)
+    secret = _read_zookeeper_secret(found)
+    directory = found.value("spark.deploy.recoveryDirectory")
+    record = found.value("spark.sparkd.latchRecord")
     return RecoverySettings(
         **found.fields(RecoverySettings) | {"state_dir": state_dir},
         directory=Path(directory) if directory else None,
@@ -129,6 +115,65 @@ def _recovery(found: ParsedConfig) -> RecoverySettings:
         latch_record=Path(record) if record else state_dir / "latch.json",
         zookeeper_tls=security.zookeeper_tls(found),
     )
+
+
+def _check_required_key(found: ParsedConfig, mode: Mode) -> None:
+    if mode in _REQUIRED_BY_MODE:
+        name, description = _REQUIRED_BY_MODE[mode]
+        if not found.value(name):
+            found.wrong(name, f"required by spark.deploy.recoveryMode {mode}: {description}")
+
+
+def _read_zookeeper_url(found: ParsedConfig) -> str:
+    name = "spark.deploy.zookeeper.url"
+    url: str = found.value(name) or ""
+    servers, slash, chroot = url.partition("/")
+    if url and (not all(v.endpoint(item.strip(), 2181) for item in servers.split(",")) or (slash and not chroot)):
+        found.wrong(
+            name, "not valid; allowed: comma-separated host:port of each server and an optional chroot, as in z1:2181,z2:2181/spark"
+        )
+    return url
+
+
+def _check_zookeeper_dir(found: ParsedConfig) -> None:
+    name = "spark.deploy.zookeeper.dir"
+    path = found.value(name) or RecoverySettings().zookeeper_dir
+    if not re.fullmatch(r"(/[A-Za-z0-9_.-]+)+", path) or {".", ".."} & set(path.split("/")):
+        found.wrong(name, "not valid; allowed: a path like /spark")
+
+
+def _read_factory(found: ParsedConfig, mode: Mode) -> str:
+    name = "spark.deploy.recoveryMode.factory"
+    factory: str = found.value(name) or ""
+    if mode == "CUSTOM" and factory and not re.fullmatch(r"[A-Za-z_][\w.]*:[A-Za-z_][\w.]*", factory):
+        found.wrong(name, "not valid; allowed: a Python factory as module:attribute (Java classes cannot be loaded)")
+    return factory
+
+
+def _read_zookeeper_secret(found: ParsedConfig) -> str:
+    name = "spark.sparkd.zookeeper.secretFile"
+    path = found.value(name)
+    if not path:
+        return ""
+    try:
+        return files.secret(Path(path)).decode("utf-8", "strict")
+    except (files.FileProblem, UnicodeDecodeError) as error:
+        found.wrong(name, str(error))
+        return ""
+
+
+def with_queues(policy: Policy, found: ParsedConfig) -> Policy:
+    """Return `policy` with the configured queues, and record errors in `found`."""
+    properties = {key: setting.text for key, setting in found.settings.items() if key.startswith(QUEUE_PREFIX)}
+    queues, errors = parse_queues(properties)
+    found.notes += [f"{key} {warning}" for key, warning in fractions(properties).items()]
+    if policy.users_take_turns and not queues:  # Without queues, one user's drivers would go ahead of all applications.
+        queues = (Queue(DEFAULT_QUEUE, 100),)
+    for key, error in errors.items():
+        found.wrong(key, error)
+        if error == NO_SUCH_KEY:
+            del found.settings[key]  # `sparkd config` must not list an unknown key as honoured.
+    return replace(policy, queues=queues)
 
 
 def _rest(found: ParsedConfig, host: str, tls: TlsFiles | None) -> RestSettings:

@@ -6,15 +6,12 @@ import contextlib
 import re
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..core.values import DEFAULT_QUEUE, Policy, Queue
 from . import values as v
 from .key import Field, Key, M
 from .security_keys import LAUNCHER
-
-if TYPE_CHECKING:
-    from .sources import ParsedConfig
 
 PREFIX = "spark.sparkd.queue."
 GRACE_PERIOD = "spark.sparkd.preemption.gracePeriod"
@@ -131,17 +128,3 @@ def fractions(properties: Mapping[str, str]) -> dict[str, str]:
         for key, share in shares.items()
         if "%" not in properties[key] and (0 < share < 1 or share == max(shares.values()) == 1)
     }
-
-
-def with_queues(policy: Policy, found: ParsedConfig) -> Policy:
-    """Return `policy` with the configured queues, and record errors in `found`."""
-    properties = {key: setting.text for key, setting in found.settings.items() if key.startswith(PREFIX)}
-    queues, errors = parse_queues(properties)
-    found.notes += [f"{key} {warning}" for key, warning in fractions(properties).items()]
-    if policy.users_take_turns and not queues:  # Without queues, one user's drivers would go ahead of all applications.
-        queues = (Queue(DEFAULT_QUEUE, 100),)
-    for key, error in errors.items():
-        found.wrong(key, error)
-        if error == NO_SUCH_KEY:
-            del found.settings[key]  # `sparkd config` must not list an unknown key as honoured.
-    return replace(policy, queues=queues)

@@ -218,25 +218,41 @@ def validate_layers(role: Role, layers: Sequence[Layer], env: Mapping[str, str])
     """Parse and validate a daemon's keys, and collect the errors. Earlier layers take precedence over later layers."""
     layers = [_named(layer) for layer in layers]
     found = ParsedConfig(role, {}, dict(env), [], [])
-    for key in of_role(role):
+    _parse_listed_keys(found, layers)
+    _parse_unlisted_keys(found, layers)
+    rejected = dict(conflicts({name: setting.text for name, setting in found.settings.items()}))
+    for name, reason in rejected.items():
+        found.wrong(name, reason)
+    for name, setting in found.settings.items():
+        if setting.given and name not in rejected and not _is_meant_for_applications(name, setting.key, layers):
+            _record_ignored(found, name, setting)
+    return found
+
+
+def _parse_listed_keys(found: ParsedConfig, layers: Sequence[Layer]) -> None:
+    """Parse each key in this daemon's table, from the first layer that sets it or from its default."""
+    for key in of_role(found.role):
         if key.name.endswith("*"):
             continue
         text, source = next((layer[key.name] for layer in layers if key.name in layer), (key.default, "default"))
         if source != "default" and key.name != AUTH_SECRET:  # Spark does not expand references in the secret.
-            text = _substitute(text, layers, env)
+            text = _substitute(text, layers, found.environ)
         _take(found, key, key.name, text, source)
         _warn_about_precedence(found, key, layers)
-    names = {name: source for layer in reversed(layers) for name, (_, source) in layer.items() if name not in found.settings}
-    for name, source in sorted(names.items()):
-        _other(found, name, next(layer[name][0] for layer in layers if name in layer), source)
-    rejected = dict(conflicts({name: setting.text for name, setting in found.settings.items()}))
-    for name, reason in rejected.items():
-        found.wrong(name, reason)
-    in_the_file = {name for name in layers[-1] if not any(name in layer for layer in layers[:-1])} if layers else set()
-    for name, setting in found.settings.items():
-        if setting.given and name not in rejected and not (setting.key.shared and not setting.key.protects and name in in_the_file):
-            _record_ignored(found, name, setting)
-    return found
+
+
+def _parse_unlisted_keys(found: ParsedConfig, layers: Sequence[Layer]) -> None:
+    """Handle the properties that `_parse_listed_keys` has left, in order of their names."""
+    names = {name for layer in layers for name in layer}
+    for name in sorted(names - found.settings.keys()):
+        text, source = next(layer[name] for layer in layers if name in layer)
+        _other(found, name, text, source)
+
+
+def _is_meant_for_applications(name: str, key: Key, layers: Sequence[Layer]) -> bool:
+    """Return whether a key that applications also read is set only in the properties file. Security keys never qualify."""
+    *overrides, properties_file = layers
+    return key.shared and not key.protects and name in properties_file and not any(name in layer for layer in overrides)
 
 
 def _warn_about_precedence(found: ParsedConfig, key: Key, layers: Sequence[Layer]) -> None:
