@@ -7,9 +7,10 @@ import contextlib
 import math
 from collections.abc import Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from ..config.users import UserList, UsersFile
+from ..coordination.api import MasterAddress
 from ..core import effects as fx
 from ..core import events as ev
 from ..core.cluster import Cluster
@@ -20,17 +21,36 @@ from ..errors import NotAlive, NotDurable
 from ..spark_peers.permissions import REMOVED, REPLACED
 from ..util.clock import wall_ms
 
-if TYPE_CHECKING:
-    from .daemon import Master
-
 #: Seconds between two checks for removed users and replaced secrets.
 CHECK_S = 1.0
+
+
+class OwnersMaster(Protocol):
+    """The master methods that `Owners` calls to end work with a revoked secret."""
+
+    def address(self) -> MasterAddress:
+        """Return this master's address."""
+
+    def leader(self) -> MasterAddress | None:
+        """Return the current leader's address, or None if it is unknown."""
+
+    def cluster(self) -> Cluster | None:
+        """Return the cluster state, or None unless this master is the active leader."""
+
+    def post(self, event: ev.Event) -> None:
+        """Submit an event without waiting for its result."""
+
+    async def barrier(self) -> None:
+        """Wait until all posted events are stored. Raises NotAlive, NotDurable."""
+
+    async def close_revoked(self) -> None:
+        """Close the connections that authenticated with a revoked secret."""
 
 
 class Owners:
     """A master's view of the users who can run work."""
 
-    def __init__(self, path: Path, master: Master) -> None:
+    def __init__(self, path: Path, master: OwnersMaster) -> None:
         self._file, self._master = UsersFile(path), master
         self._list = UserList()
         self._last_known: dict[str, User] = {}

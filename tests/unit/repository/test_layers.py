@@ -50,6 +50,11 @@ def imports(directory, package):
                 yield from ((path, name.removeprefix(f"{package}.")) for name in names if name.startswith(f"{package}."))
 
 
+def module_name(path):
+    """Return the dotted name of a source file. An __init__.py has the name of its package."""
+    return ".".join(part for part in path.with_suffix("").parts if part != "__init__")
+
+
 @pytest.mark.parametrize(
     ("directory", "package", "layers"),
     [("daemons/sparkd", "sparkd", SPARKD), ("plugins/module_utils", f"{PLUGINS}.module_utils", MODULE_UTILS)],
@@ -66,12 +71,20 @@ def test_only_the_drills_import_from_the_drills():
     assert {path for path in users if not path.parts[1].startswith("drill")} == set()
 
 
-def test_the_client_has_no_import_cycle():
-    graph = {}
-    for path, name in imports("daemons/sparkd/client", "sparkd.client"):
-        graph.setdefault(".".join(path.with_suffix("").parts), set()).update((name, name.rpartition(".")[0]))
-        assert path.parts[0] != "projects" or name.startswith("projects."), f"{path} imports {name}"
+@pytest.mark.parametrize("package", ["sparkd", "probes"])
+def test_modules_have_no_import_cycle(package):
+    """Imports inside functions and under TYPE_CHECKING also count."""
+    directory = ROOT / "daemons" / package
+    graph = {module_name(file.relative_to(directory)): set() for file in directory.rglob("*.py")}
+    for path, name in imports(directory, package):
+        imported_module = name if name in graph else name.rpartition(".")[0]
+        graph[module_name(path)].add(imported_module)
     graphlib.TopologicalSorter(graph).prepare()
+
+
+def test_project_builds_do_not_import_the_rest_of_the_client():
+    for path, name in imports("daemons/sparkd/client", "sparkd.client"):
+        assert path.parts[0] != "projects" or name.startswith("projects."), f"{path} imports {name}"
 
 
 def test_no_file_imports_a_test_file():
