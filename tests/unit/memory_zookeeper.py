@@ -15,6 +15,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from fnmatch import fnmatchcase
 from functools import partial
 from types import SimpleNamespace
 from typing import Any
@@ -39,6 +40,15 @@ class Node:
     numChildren: int = 0  # noqa: N815
 
 
+@dataclass
+class Race:
+    """Another client's change, which is applied just before a write request. See `MemoryZooKeeper.before_write`."""
+
+    pattern: str
+    change: Callable[[str], object]
+    changed_paths: set[str] | None = None  # The nodes that the request itself changed, or None until it arrives.
+
+
 class MemoryZooKeeper:
     """The data and sessions of an ensemble."""
 
@@ -50,6 +60,7 @@ class MemoryZooKeeper:
         self.session_ids = itertools.count(1)
         self.largest_response = 0
         self.read_requests = 0
+        self._race: Race | None = None
         self.wipe()
         self.start()
 
@@ -105,6 +116,31 @@ class MemoryZooKeeper:
             self.zxid += 1
             for path in [path for path, node in self.nodes.items() if node.ephemeralOwner == session]:
                 self.delete(path)
+
+    def before_write(self, pattern: str, change: Callable[[str], object]) -> Race:
+        """Call `change(path)` once, just before the next request that creates, sets or deletes a path that matches a glob pattern."""
+        self._race = Race(pattern, change)
+        return self._race
+
+    def serve(self, request: Callable[[], object]) -> object:
+        """Apply a client's request, and return its result."""
+        race = self._race
+        paths = [path for path in self._written_paths(request) if fnmatchcase(path, race.pattern)] if race else []
+        if not paths:
+            return request()
+        self._race = None
+        race.change(paths[0])
+        before = dict(self.nodes)
+        try:
+            return request()
+        finally:
+            race.changed_paths = {path for path, _ in before.items() ^ self.nodes.items()}
+
+    def _written_paths(self, request: Callable[[], object]) -> list[str]:
+        if not isinstance(request, partial):
+            return []
+        operations = request.args[0] if request.func == self.multi else [request]
+        return [operation.args[0] for operation in operations if operation.func in (self.create, self.set, self.delete)]
 
     def _node(self, path: str, version: int = -1) -> Node:
         if path not in self.nodes:
@@ -285,7 +321,7 @@ class MemoryClient:
 
     def _apply(self, operation: Callable[[], object], result: _Result) -> None:
         try:
-            result.value = operation()
+            result.value = self.zookeeper.serve(operation)
         except exceptions.ZookeeperError as error:
             result.exception = error
 
