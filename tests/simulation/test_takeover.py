@@ -20,7 +20,7 @@ def scenario(tmp_path, monkeypatch):
             scenario.runtime.fail("both masters hold a lease")
 
     scenario.runtime.after_step = check_leases
-    monkeypatch.setattr("test_data_loss.SETTLE_S", 5.0)
+    monkeypatch.setattr("sim_data_loss.SETTLE_S", 5.0)
     return scenario
 
 

@@ -1,4 +1,7 @@
-"""Validates the job options, which control a driver's retries, exclusive name, timeouts and grace period. docs/streams.md has the rules."""
+"""Validates the job options, which control a driver's retries, exclusive name, timeouts and grace period.
+
+docs/reference/job-rules.md has the rules.
+"""
 
 from __future__ import annotations
 

@@ -2,7 +2,7 @@
 
 `Cluster._schedule` serves restarting drivers (restarts.py) after every event. It then runs the pass (queue_scheduling.py) and the review
 (reserving.py).
-docs/sharing.md has the rules.
+docs/reference/scheduler.md has the rules.
 
 Example: one worker has 8 cores, and the queues `prod` and `adhoc` are each guaranteed half. An application in `adhoc` runs four executors
 of 2 cores. A PySpark driver of 1 core arrives in `prod`, and its executors have 2 cores.

@@ -1,4 +1,4 @@
-"""The scheduling pass: it starts the reserved processes that fit, and divides the unreserved capacity. docs/sharing.md has the rules.
+"""The scheduling pass: it starts the reserved processes that fit, and divides the unreserved capacity.
 
 A cluster without configured queues has one queue, in which the pass follows Master.schedule: drivers first, then applications.
 """
