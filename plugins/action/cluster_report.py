@@ -22,6 +22,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text im
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import in_one_line
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_result
 
 PAUSE_S = 2.0
 
@@ -95,8 +96,8 @@ def _hosts(variables: Mapping[str, Any], wanted: Sequence[str], disabled: Sequen
         known = variables["hostvars"][name]
         registered = variables["hostvars"].raw_get(name)
         response = registered.get("__status_probe") or {}
-        if registered.get("__preflight_host", {}).get("dropped"):
-            response = registered["__preflight_host"]
+        if host_result(registered).get("dropped"):
+            response = dict(host_result(registered))
             skipped.append(name)
         if response.get("probe") is not None and not response.get("unreachable"):
             unset = frozenset(variable for variable in disabled if variable not in registered)

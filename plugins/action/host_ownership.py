@@ -6,7 +6,9 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import requirements_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import ForeignRequest
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import VACATED, HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_result, inventory_result
 
 
 class ActionModule(HostAction):
@@ -21,11 +23,11 @@ class ActionModule(HostAction):
         if self._task.check_mode and result.get("replaced"):
             self.result.setdefault("ansible_facts", {})[VACATED] = result["replaced"]
 
-    def _deployment(self) -> dict[str, Any]:
+    def _deployment(self) -> ForeignRequest:
         """Return the paths and accounts that this deployment will use. They are taken from the result of the preflight checks."""
-        planned = self.task_vars["__preflight_inventory"]
-        request = dict(requirements_of(planned, self.task_vars["inventory_hostname"])["foreign"])
-        conflicts = self.task_vars["__preflight_host"]["facts"]["foreign"]["conflicts"]
+        planned = inventory_result(self.task_vars)
+        request = requirements_of(planned, self.task_vars["inventory_hostname"])["foreign"]
+        conflicts = host_result(self.task_vars)["facts"]["foreign"]["conflicts"]
         skipped = [tag for tag in self.task_vars["ansible_skip_tags"] if tag.startswith(("spark", "zookeeper", "scala", "java"))]
         is_partial = skipped or "all" not in self.task_vars["ansible_run_tags"]
         if is_partial and request["replace"] and any(item["paths"] and not item["warning"] for item in conflicts):

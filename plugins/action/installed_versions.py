@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts
 
 MODULE = "spark_ha.standalone.installed_versions"
 
@@ -19,6 +20,6 @@ class ActionModule(HostAction):
                 self.result.update(result)
                 return
             hostvars, own = self.task_vars["hostvars"], self.task_vars["inventory_hostname"]
-            probes = {host: hostvars[host].get("__preflight_host", {}) for host in self.task_vars["ansible_play_hosts"] if host != own}
-            arguments["elsewhere"] = {host: list(probe.get("facts", {}).get("spark_users", [])) for host, probe in probes.items()}
+            others = {host: host_facts(hostvars[host]) for host in self.task_vars["ansible_play_hosts"] if host != own}
+            arguments["elsewhere"] = {host: list(facts["spark_users"]) if facts else [] for host, facts in others.items()}
         self.result.update(self.module(MODULE, arguments))

@@ -6,12 +6,15 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from ansible.errors import AnsibleActionFail
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.filter.cluster_peers import peers_with_variables
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network, network_report
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import requirements_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import measured_facts
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_result, inventory_result, verdict_result
 
 
 class ActionModule(DocumentedAction):
@@ -42,13 +45,16 @@ class ActionModule(DocumentedAction):
 def _nodes(variables: Mapping[str, Any], repeat: bool) -> Iterator[network.Node]:
     hostvars, added = variables["hostvars"], set(variables["groups"].get("add_workers_new", ()))
     raw = {host: hostvars.raw_get(host) for host in variables["ansible_play_hosts"]}
-    probed = {host: found["__preflight_host"]["facts"] for host, found in raw.items() if "facts" in found.get("__preflight_host", {})}
+    probed = measured_facts({host: host_result(registered) for host, registered in raw.items()})
     if not probed:
         return
     first = next((host for host in probed if host in added), next(iter(probed)))
-    for peer, _ in peers_with_variables(variables["groups"], hostvars, raw[first]["__preflight_verdict"]["layout"]):
+    verdict = verdict_result(raw[first])
+    if not verdict:
+        raise AnsibleActionFail("The hosts have not been validated. Run the role preflight before the network test.")
+    for peer, _ in peers_with_variables(variables["groups"], hostvars, verdict["layout"]):
         name = peer["host"]
-        need = requirements_of(variables["__preflight_inventory"], name)["network"]
+        need = requirements_of(inventory_result(variables), name)["network"]
         # Preflight resolves the names only if they are in DNS instead of /etc/hosts.
         resolved = probed[first]["names"].get(peer["address"])
         ip = resolved[0] if resolved and peer["ip"] not in resolved else peer["ip"]

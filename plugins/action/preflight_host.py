@@ -12,45 +12,43 @@ problem, this action installs Python.
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
-from typing import Any
+from typing import Any, cast
 
-from ansible.errors import AnsibleActionFail, AnsibleConnectionFailure, AnsibleError
+from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible.plugins.action import ActionBase
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import system
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.reachability import is_plain_worker
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import probe_arguments, requirements_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import SystemSurvey
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import ProbeArguments, Requirements
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import in_one_line
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import inventory_result
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import DISCOVERED, Provisioner
-
-#: The module's options that apply with security_only.
-COMPARED = ("security", "layout", "accounts", "java_home")
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
     """Run the module ``preflight_host``, or only test the connection."""
 
-    def run(self, tmp: Any = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
-        """Probe the host and return the result.
-
-        On success, ``facts`` has the measurements, and ``between`` has the controller's time before and after the probe.
-        On failure, ``trouble`` is the error message, and ``unreached`` is true if the connection failed.
-        """
-        result: dict[str, Any] = {**super().run(tmp, task_vars), "changed": False}
+    def run(self, tmp: Any = None, task_vars: dict[str, Any] | None = None) -> HostResult:
+        """Probe the host and return a HostResult."""
+        result: HostResult = super().run(tmp, task_vars)
+        result["changed"] = False
         variables = task_vars or {}
-        arguments = dict(self._task.args)
-        connect_only = arguments.pop("connect_only", False)
-        security_only = arguments.pop("security_only", False)
-        required: Mapping[str, Any] = {}
-        if arguments.pop("from_inventory", False):
-            if "profiles" not in variables.get("__preflight_inventory", {}):
-                raise AnsibleActionFail("The inventory has not been validated. Run the role preflight with tasks_from: inventory first.")
+        options = dict(self._task.args)
+        connect_only = options.pop("connect_only", False)
+        security_only = options.pop("security_only", False)
+        required = None
+        if options.pop("from_inventory", False):
             host = self._task.delegate_to or variables["inventory_hostname"]
-            required = requirements_of(variables["__preflight_inventory"], host)
-            layout = {"layout": {**required["layout"], "host": host}} if "layout" in required else {}
-            arguments = probe_arguments(required) | layout
+            required = requirements_of(inventory_result(variables), host)
+            arguments = probe_arguments(required)
+            if required:
+                arguments["layout"] = {**required["layout"], "host": host}
+        else:
+            arguments = cast(ProbeArguments, options)
         try:
             if not required:
                 result |= self._connect() if connect_only else self._measure(arguments, variables)
@@ -58,7 +56,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 result |= self._measure_for_comparison(required, arguments, variables)
             else:
                 variables = self._measure_with_python(required, arguments, variables, result)
-                if required.get("external") and "facts" in result:
+                if required["external"] and "facts" in result:
                     result |= self._check_external_ensemble(required, variables)
         except (AnsibleError, ValueError) as error:
             result |= {"unreached": isinstance(error, AnsibleConnectionFailure), "trouble": _one_line(str(error))}
@@ -68,21 +66,24 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {"changed": False, "unreachable": True, "dropped": True, "msg": result["trouble"]}
         return result
 
-    def _connect(self) -> dict[str, Any]:
+    def _connect(self) -> HostResult:
         self._low_level_execute_command("true", sudoable=False)
         return {}
 
-    def _measure_for_comparison(self, required: Mapping[str, Any], arguments: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:
+    def _measure_for_comparison(self, required: Requirements, arguments: ProbeArguments, variables: dict[str, Any]) -> HostResult:
         """Return what other hosts must match, from a host that this run does not deploy."""
-        result = self._measure({name: value for name, value in arguments.items() if name in COMPARED}, variables)
+        compared = ProbeArguments(
+            security=arguments["security"], layout=arguments["layout"], accounts=arguments["accounts"], java_home=arguments["java_home"]
+        )
+        result = self._measure(compared, variables)
         if "facts" in result:
-            host = Provisioner(self, variables, result, check_mode=True, reuse=False)
+            host = Provisioner(self, variables, cast(dict[str, Any], result), check_mode=True, reuse=False)
             host.pythons = [required["spark_python"]]
-            result["survey"] = host.survey
+            result["survey"] = cast(SystemSurvey, host.survey)
         return result
 
     def _measure_with_python(
-        self, required: Mapping[str, Any], arguments: dict[str, Any], variables: dict[str, Any], result: dict[str, Any]
+        self, required: Requirements, arguments: ProbeArguments, variables: dict[str, Any], result: HostResult
     ) -> dict[str, Any]:
         """Inspect the host with a shell script, install Python if necessary, and run the module.
 
@@ -90,11 +91,12 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         """
         # This task always has `check_mode: false`. Only the variable ansible_check_mode shows whether the user passed --check.
         check_mode, wanted = bool(variables.get("ansible_check_mode")), required["runtimes"]
-        host = Provisioner(self, variables, result, check_mode, reuse=False)
+        host = Provisioner(self, variables, cast(dict[str, Any], result), check_mode, reuse=False)
         host.pythons, host.labelled = [required["spark_python"]], list(required["labelled"].values())
         interpreter = host.interpreter()
-        result.update(survey=host.survey, interpreter=interpreter)
-        errors = [item.variable for item in system.check_host("", required, host.survey, interpreter) if not item.warning]
+        result["survey"] = cast(SystemSurvey, host.survey)
+        result["interpreter"] = interpreter
+        errors = [item.variable for item in system.check_host("", required, result["survey"], interpreter) if not item.warning]
         python = host.plan("python", wanted).found
         if "ansible_python_interpreter" in errors or (errors and not python):
             return variables
@@ -104,9 +106,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                     raise ValueError("Installing Python requires root privileges. Allow ansible_user to use sudo.")
                 python = host.provide("python", wanted)
             except ValueError as error:
-                result.update(python_failed=True, trouble=str(error))
+                result["python_failed"] = True
+                result["trouble"] = str(error)
                 return variables
-            result.update(survey=host.survey, python_pending=check_mode)
+            result["survey"] = cast(SystemSurvey, host.survey)
+            result["python_pending"] = check_mode
             if check_mode:
                 return variables
         facts = {DISCOVERED: python, "spark_ha_python": python, "spark_ha_java_home": host.plan("java", wanted).expected}
@@ -115,7 +119,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         # Until then, replace PYTHON_LINK with the path of the Python itself.
         if interpreter == PYTHON_LINK:
             variables["ansible_python_interpreter"] = python
-        if arguments.get("sparkd_python") == PYTHON_LINK:
+        if arguments["sparkd_python"] == PYTHON_LINK:
             arguments = {**arguments, "sparkd_python": python}
         result |= self._measure({**arguments, "storage": system.with_link_target(arguments["storage"], python)}, variables)
         if "facts" in result:
@@ -123,7 +127,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         result["ansible_facts"] = {**result.get("ansible_facts", {}), **facts}
         return variables
 
-    def _measure(self, arguments: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:
+    def _measure(self, arguments: ProbeArguments, variables: dict[str, Any]) -> HostResult:
         before = time.time()
         response = self._execute_module(module_name="preflight_host", module_args=arguments, task_vars=variables)
         if "facts" in response:
@@ -135,7 +139,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             "trouble": _one_line(message if output in message else f"{message} {output}"),
         }
 
-    def _check_external_ensemble(self, required: Mapping[str, Any], variables: dict[str, Any]) -> dict[str, Any]:
+    def _check_external_ensemble(self, required: Requirements, variables: dict[str, Any]) -> HostResult:
         arguments = {"connect": required["external"], "sessions": required["sessions"]}
         response = self._execute_module(module_name="spark_ha.standalone.zookeeper_words", module_args=arguments, task_vars=variables)
         return {"external_error": str(response.get("msg")).removeprefix("zookeeper_external: ")} if response.get("failed") else {}

@@ -4,15 +4,24 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, cast
 
 from ansible.utils.display import Display
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.computed_sizes import SizesResult
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sizing import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import requirements_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import AutoSizeRequest, ClusterPlan
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import measured_facts
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import excluded_masters, host_probes, probed_masters
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import (
+    excluded_masters,
+    host_probes,
+    inventory_result_with_facts,
+    probed_masters,
+)
 
 
 class ActionModule(DocumentedAction):
@@ -22,13 +31,11 @@ class ActionModule(DocumentedAction):
 
     def execute(self, _args: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:
         """Return the sizes. The offers are one JSON text, because Ansible would copy a mapping for each task and host."""
-        planned = variables["__preflight_inventory"]
-        if planned["needs_facts"]:
-            planned = variables["__preflight_inventory_with_facts"]
-        facts = {host: probe["facts"] for host, probe in host_probes(variables).items() if "facts" in probe}
-        workers = {host: requirements_of(planned, host)["auto_size"] for host in variables["groups"].get("spark_workers", ())}
+        planned = inventory_result_with_facts(variables)
+        facts = measured_facts(host_probes(variables))
+        workers = {host: _size_request(planned, host) for host in variables["groups"].get("spark_workers", ())}
         hardware = {host: Capacity(facts[host]["usable_cores"], facts[host]["memory_mb"]) for host in workers if host in facts}
-        explicit = requirements_of(planned, variables["groups"]["spark_masters"][0])["auto_size"]["properties"]
+        explicit = _size_request(planned, variables["groups"]["spark_masters"][0])["properties"]
         is_complete = facts.keys() >= planned["hosts"].keys()
         try:
             sizes = auto_size.compute(workers, hardware, explicit, None if is_complete else _deployed_record(variables, facts))
@@ -37,10 +44,15 @@ class ActionModule(DocumentedAction):
         Display().display("\n  ".join(["Sizes (spark_auto_size):", *sizes.report]))
         for warning in sizes.warnings:
             Display().warning(f"spark_auto_size: {warning}")
-        return {"offers": json.dumps(sizes.offers), "properties": sizes.properties, "record": sizes.record}
+        return dict(SizesResult(offers=json.dumps(sizes.offers), properties=sizes.properties, record=sizes.record))
 
 
-def _deployed_record(variables: Mapping[str, Any], facts: Mapping[str, Mapping[str, Any]]) -> str | None:
+def _size_request(planned: ClusterPlan, host: str) -> AutoSizeRequest:
+    # The inventory rules have verified that spark_auto_size is true on all Spark hosts.
+    return cast(AutoSizeRequest, requirements_of(planned, host)["auto_size"])
+
+
+def _deployed_record(variables: Mapping[str, Any], facts: FactsByHost) -> str | None:
     """Return the masters' record of the capacities, "" if they have none, or None for a new cluster. Raises ValueError."""
     known = {**excluded_masters(variables), **probed_masters(variables), **facts}
     layouts = [known[host]["layout"] for host in variables["groups"]["spark_masters"] if host in known]

@@ -14,6 +14,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
     web_logins,
 )
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction, StepFailedError
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts, verdict_result
 
 #: sparkd's worker queries systemd as an unprivileged user, which requires dbus.
 PACKAGES = ("sudo", "procps", "dbus")
@@ -46,8 +47,8 @@ class ActionModule(HostAction):
     def _new_id(self, account: account_ids.AccountId) -> int:
         """Return the cluster's id for an account that this host lacks, or 0 if the host must allocate an id."""
         # A user's own playbook may run this role without preflight.
-        selected = self.task_vars.get("__preflight_verdict", {}).get("account_ids")
-        number = int(selected[account.variable] if selected else self.variables[account.variable] or account.default)
+        verdict = verdict_result(self.task_vars)
+        number = int(verdict["account_ids"][account.variable] if verdict else self.variables[account.variable] or account.default)
         if not number:
             return 0
         _, output = self.query(account_ids.holder_query(account, number))
@@ -64,7 +65,8 @@ class ActionModule(HostAction):
         """Raise ValueError for invalid port ranges or logins. The task that hashes the passwords hides its errors with no_log."""
         variables, cores = self.variables, 0
         if variables["cluster_is_worker"]:
-            cores = variables["spark_worker_cores"] or self.task_vars.get("__preflight_host", {}).get("facts", {}).get("cores", 0)
+            facts = host_facts(self.task_vars)
+            cores = variables["spark_worker_cores"] or (facts["cores"] if facts else 0)
         if problems := spark_security.port_problems(variables, cores):
             raise ValueError(" ".join(problems))
         if variables["cluster_is_master"]:

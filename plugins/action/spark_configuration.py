@@ -27,6 +27,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_
 )
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import upload_directory
 
 #: Variables that may contain values encrypted with Ansible Vault. Such values are treated as secrets in the generated files.
@@ -92,20 +93,22 @@ class ActionModule(HostAction):
 
     def _apache_digests(self) -> set[str]:
         """Return the existing digest files of spark_defaults if the host keeps running Apache's daemons."""
-        running = self.task_vars.get("__preflight_host", {}).get("facts", {}).get("daemons", {})
+        facts = host_facts(self.task_vars)
+        running = facts["daemons"] if facts else {}
         if self.variables["spark_daemons"] != "apache" or "apache" not in running.values():
             return set()
         return set(self.query(shlex.join(["find", *daemon_defaults.digest_files(self.variables)]))[1].splitlines())
 
     def _ensure_users(self, files: Sequence[Mapping[str, Any]]) -> None:
         """Create the users' accounts and private files, or withdraw them from a host that had separate users until this run."""
+        facts = host_facts(self.task_vars)
         if spark_security.has_separate_users(self.variables):
             secret = self.variables["__sparkd_secrets"]["connect"]
             connect = secret and f"{probe.TOKEN_VARIABLE}={settings.token(secret)}\n"
             entry = next(entry for entry in files if entry["path"] == f"{self.variables['spark_conf_dir']}/spark-defaults.conf")
             defaults = entry.get("secret_content") or entry["content"]
             self.module("spark_ha.standalone.spark_users", user_files.arguments(self.variables, defaults, connect))
-        elif self.task_vars.get("__preflight_host", {}).get("facts", {}).get("security", {}).get("user_files"):
+        elif facts and facts["security"] and facts["security"]["user_files"]:
             self.module("spark_ha.standalone.spark_users", user_files.locations(self.variables))
 
     def _checked_query(self, command: str, purpose: str) -> str:

@@ -7,6 +7,7 @@ from ansible.utils.display import Display
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import user_changes, user_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import name_list
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts, verdict_result
 
 
 class ActionModule(HostAction):
@@ -27,8 +28,10 @@ class ActionModule(HostAction):
         if problem := variables["__sparkd_secrets"]["problem"]:
             raise ValueError(f"{problem} No user was changed.")
         user_changes.require_masters(before, after, [host for host in masters if host not in variables["ansible_play_hosts"]])
-        pages = [hostvars.raw_get(host).get("__preflight_host", {}).get("facts", {}).get("master") or {} for host in masters]
-        switching = self.task_vars.get("__preflight_verdict", {}).get("switch", False)
+        measured = [host_facts(hostvars.raw_get(host)) for host in masters]
+        pages = [facts["master"] for facts in measured if facts]
+        verdict = verdict_result(self.task_vars)
+        switching = verdict is not None and verdict["switch"]
         work = user_changes.lost_work(user_changes.revoked(before, after, only_removed=switching), pages)
         if loss := f"{user_changes.emptied(before, after)} {work}".strip():
             if not (variables["accept_application_loss"] or self._task.check_mode):

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import revoked_access, user_registry, web_logins
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts
 
 #: Each secret is 32 random bytes in unpadded Base64URL, which Spark's JWSFilter accepts as a key and which needs no quoting.
 NAMES = ("cluster", "rest", "zookeeper")
@@ -169,7 +170,8 @@ def former_masters(hosts: Sequence[str], hostvars: Mapping[str, Any], masters: S
     """Return the hosts that are not in `masters`, but on which earlier tasks found a master's unit or a master's secrets."""
 
     def was_master(variables: Mapping[str, Any]) -> bool:
-        services = variables.get("__preflight_host", {}).get("facts", {}).get("security", {}).get("services", ())
+        facts = host_facts(variables)
+        services = facts["security"]["services"] if facts and facts["security"] else []
         return "master" in services or bool(variables.get("__sparkd_host", {}).get("preferred"))
 
     return [host for host in hosts if host not in masters and was_master(hostvars[host])]

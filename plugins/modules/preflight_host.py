@@ -16,7 +16,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from concurrent.futures import TimeoutError as FutureTimeout
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.facts.network.linux import LinuxNetworkCollector
@@ -38,6 +38,16 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
     paths_probe,
     security_probe,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import (
+    DiskSpace,
+    Distribution,
+    HostFacts,
+    MasterFacts,
+    PortHolder,
+    SocketProcess,
+    SparkProcess,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import ProbeArguments
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind
@@ -163,6 +173,26 @@ facts:
   type: dict
 """
 
+ARGUMENT_SPEC = {
+    "ports": {"type": "list", "elements": "int", "default": []},
+    "paths": {"type": "list", "elements": "path", "default": []},
+    "names": {"type": "list", "elements": "str", "default": []},
+    "myid_file": {"type": "str", "default": ""},
+    "java_home": {"type": "str", "default": ""},
+    "sparkd_python": {"type": "str", "default": ""},
+    "units": {"type": "list", "elements": "str", "default": []},
+    "programs": {"type": "list", "elements": "str", "default": []},
+    "tmp_dir": {"type": "str", "default": ""},
+    "spark_root": {"type": "str", "default": ""},
+    "spark_home": {"type": "str", "default": ""},
+    "foreign": {"type": "dict", "default": {}},
+    "storage": {"type": "dict", "default": {}},
+    "security": {"type": "dict", "default": {}},
+    "accounts": {"type": "dict", "default": {}},
+    "launcher": {"type": "dict", "default": {}},
+    "layout": {"type": "dict", "default": {}},
+    "master_page": {"type": "str", "default": ""},
+}
 RESOLVE_SECONDS = 5.0
 ASK_SECONDS = 4.0
 #: The order matters, because the package and service managers are derived from the distribution.
@@ -198,18 +228,18 @@ def unit_of(process: Path) -> str:
     return "".join(procfs.services(process)[-1:])
 
 
-def holders(inodes: set[str], proc: Path = Path("/proc")) -> dict[str, dict[str, Any]]:
+def holders(inodes: set[str], proc: Path = Path("/proc")) -> dict[str, SocketProcess]:
     """Return the process that holds each socket: pid, name and systemd unit by inode.
 
     Processes of other users can be seen by root only, and in a container only with CAP_SYS_PTRACE.
     """
-    result: dict[str, dict[str, Any]] = {}
+    result: dict[str, SocketProcess] = {}
     wanted = {f"socket:[{inode}]": inode for inode in inodes}
     for process in procfs.processes(proc) if inodes else ():
         try:
             hit = [wanted[link] for link in map(target, (process / "fd").iterdir()) if link in wanted]
             if hit:
-                who = {"pid": int(process.name), "name": procfs.name(process), "unit": unit_of(process)}
+                who: SocketProcess = {"pid": int(process.name), "name": procfs.name(process), "unit": unit_of(process)}
                 result.update(dict.fromkeys(hit, who))
         except OSError:
             continue  # The process has exited, or access is denied.
@@ -231,14 +261,14 @@ def units_of(uid: int, proc: Path = Path("/proc")) -> list[str]:
     return sorted(found - {""})
 
 
-def ports(wanted: list[int]) -> dict[str, dict[str, Any]]:
+def ports(wanted: list[int]) -> dict[str, PortHolder]:
     """Return the owner of each listening port, with the keys ``user``, ``pid``, ``name`` and ``unit``.
 
     If the owning process is hidden, ``pid`` is 0. The extra key ``units`` then lists the systemd services that run processes as ``user``.
     """
     found = listening(set(wanted))
     who = holders({inode for sockets in found.values() for inode in sockets})
-    result: dict[str, dict[str, Any]] = {}
+    result: dict[str, PortHolder] = {}
     for port, sockets in found.items():
         inode = next((inode for inode in sorted(sockets) if inode in who), min(sockets))
         uid = sockets[inode]
@@ -246,8 +276,11 @@ def ports(wanted: list[int]) -> dict[str, dict[str, Any]]:
             user = pwd.getpwuid(uid).pw_name
         except KeyError:
             user = str(uid)
-        seen = who.get(inode)
-        result[str(port)] = {"user": user, **(seen or {"pid": 0, "name": "", "unit": "", "units": units_of(uid)})}
+        if inode in who:
+            process = who[inode]
+            result[str(port)] = {"user": user, "pid": process["pid"], "name": process["name"], "unit": process["unit"]}
+        else:
+            result[str(port)] = {"user": user, "pid": 0, "name": "", "unit": "", "units": units_of(uid)}
     return result
 
 
@@ -275,7 +308,7 @@ def usable_cores(cgroups: Path = Path("/sys/fs/cgroup")) -> int:
     return cores
 
 
-def disk(path: str) -> dict[str, Any]:
+def disk(path: str) -> DiskSpace:
     """Return the device id and the free MiB of a directory's file system. For a missing directory, use its nearest existing parent."""
     place = Path(path)
     while not place.exists() and place != place.parent:
@@ -314,7 +347,7 @@ def resolve(names: list[str]) -> dict[str, list[str]]:
     return result
 
 
-def distribution() -> dict[str, str]:
+def distribution() -> Distribution:
     """Return name and version from os-release."""
     try:
         text = Path("/etc/os-release").read_text()
@@ -372,7 +405,7 @@ def installed(root: str, link: str) -> str:
     return name.removeprefix("spark-") if name.startswith("spark-") else ""
 
 
-def master(endpoint: str) -> dict[str, Any]:
+def master(endpoint: str) -> MasterFacts:
     """Return a master's status, active applications and running drivers, or an empty mapping if it does not respond."""
     try:
         page = pages.read_master(endpoint, ASK_SECONDS)
@@ -405,35 +438,11 @@ def gather_facts(module: AnsibleModule) -> dict[str, Any]:
     return facts
 
 
-def main() -> None:
-    """Run the module."""
-    module = AnsibleModule(
-        argument_spec={
-            "ports": {"type": "list", "elements": "int", "default": []},
-            "paths": {"type": "list", "elements": "path", "default": []},
-            "names": {"type": "list", "elements": "str", "default": []},
-            "myid_file": {"type": "str", "default": ""},
-            "java_home": {"type": "str", "default": ""},
-            "sparkd_python": {"type": "str", "default": ""},
-            "units": {"type": "list", "elements": "str", "default": []},
-            "programs": {"type": "list", "elements": "str", "default": []},
-            "tmp_dir": {"type": "str", "default": ""},
-            "spark_root": {"type": "str", "default": ""},
-            "spark_home": {"type": "str", "default": ""},
-            "foreign": {"type": "dict", "default": {}},
-            "storage": {"type": "dict", "default": {}},
-            "security": {"type": "dict", "default": {}},
-            "accounts": {"type": "dict", "default": {}},
-            "launcher": {"type": "dict", "default": {}},
-            "layout": {"type": "dict", "default": {}},
-            "master_page": {"type": "str", "default": ""},
-        },
-        supports_check_mode=True,
-    )
-    wanted = module.params
-    network_probe.stop()  # The listeners of an interrupted run would occupy the services' ports.
+def measure(wanted: ProbeArguments) -> HostFacts:
+    """Return all measurements of this host."""
     daemons = kinds(wanted["units"])
-    measured = {
+    spark_users = users(wanted["spark_root"], "spark-", wanted["spark_home"]) if wanted["spark_root"] else []
+    return {
         "time": time.time(),
         "root": os.geteuid() == 0,
         "python": list(sys.version_info[:3]),
@@ -464,9 +473,15 @@ def main() -> None:
         "spark_has_connect": bool(wanted["spark_home"]) and any(Path(wanted["spark_home"]).glob(JAR)),
         "spark_has_s3": any(jar for word in ("aws", "s3") for jar in Path(wanted["spark_home"]).glob(f"jars/*{word}*")),
         "python_packages": any(Path("/opt/spark-ha/packages").glob("env-*")),
-        "spark_users": users(wanted["spark_root"], "spark-", wanted["spark_home"]) if wanted["spark_root"] else [],
+        "spark_users": cast(list[SparkProcess], spark_users),
     }
-    module.exit_json(changed=False, facts=measured, ansible_facts=gather_facts(module))
+
+
+def main() -> None:
+    """Run the module."""
+    module = AnsibleModule(argument_spec=ARGUMENT_SPEC, supports_check_mode=True)
+    network_probe.stop()  # The listeners of an interrupted run would occupy the services' ports.
+    module.exit_json(changed=False, facts=measure(module.params), ansible_facts=gather_facts(module))
 
 
 if __name__ == "__main__":

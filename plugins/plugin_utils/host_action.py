@@ -22,6 +22,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifa
     without_logins,
 )
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import marked
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner, upload_directory
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.templates import render
 
@@ -139,7 +140,8 @@ class HostAction(ActionBase):  # type: ignore[misc]
         An existing user is corrected only if this project created it. Any other user keeps its home, shell and groups.
         With `join`, such a user is also added to `account.group`.
         """
-        surveyed = self.task_vars.get("__preflight_host", {}).get("facts", {}).get("foreign")
+        facts = host_facts(self.task_vars)
+        surveyed = facts["foreign"] if facts else None
         steps = host_state.account_steps(output, account, f"user:{account.user}" in surveyed["accounts"] if surveyed else None)
         if "group" in steps:
             self.create_group(account.group, account.gid)

@@ -17,6 +17,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import survey as surveys
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.runtimes import Plan, Request
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import Survey
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_result, verdict_result
 
 #: The default maximum age of apt's package lists, in seconds.
 CACHE_VALID_S = 86400
@@ -53,7 +54,7 @@ class Provisioner:
         The host is inspected again before anything is installed.
         """
         self._action, self._task_vars, self._result, self._check_mode = action, task_vars, result, check_mode
-        self._survey: Survey | None = (task_vars.get("__preflight_host") or {}).get("survey") if reuse else None
+        self._survey: Survey | None = host_result(task_vars).get("survey") if reuse else None
         self._reused = self._survey is not None
         #: Options for inspecting the host: extra Python interpreters to test, paths whose SELinux label is checked, and the install root.
         self.pythons: list[str] = []
@@ -162,10 +163,10 @@ class Provisioner:
 
     def _selected_version(self, kind: str) -> str:
         """Return the version that preflight has selected so that this host matches the other hosts, or an empty string."""
-        selected = self._task_vars.get("__preflight_verdict", {}).get("runtime_versions")
-        if not selected:
+        verdict = verdict_result(self._task_vars)
+        if not verdict:
             return ""
-        return str(json.loads(selected)[kind].get(self._task_vars["inventory_hostname"], ""))
+        return str(json.loads(verdict["runtime_versions"])[kind].get(self._task_vars["inventory_hostname"], ""))
 
     def _install_runtime(self, kind: str, preferred: Request, wanted: Request, cache_valid_s: int) -> str:
         """Install the first package that exists, and return the runtime's path.

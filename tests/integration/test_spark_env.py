@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 from certificates import Authority
+from preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_packages import launcher
 from sparkd.config import loader, sources
@@ -64,8 +65,8 @@ CASES: dict[str, dict[str, Any]] = {
         "spark_extra_jars": ["driver.jar"],
         "spark_loggers": {"org.apache.kafka": "WARN", "org.apache.parquet": False},
     },
-    "switching": {"__preflight_host": {"facts": {"daemons": {"spark-worker.service": "sparkd"}}}},
-    "running": {"__preflight_host": {"facts": {"daemons": {"spark-worker.service": "apache"}}}},
+    "switching": {"__preflight_host": {"facts": sample_facts(daemons={"spark-worker.service": "sparkd"})}},
+    "running": {"__preflight_host": {"facts": sample_facts(daemons={"spark-worker.service": "apache"})}},
     "sparkd": {
         "spark_daemons": "sparkd",
         "spark_daemon_memory": "512m",

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from playing import ROOT, run
+from preflight_samples import sample_facts
 
 
 @pytest.mark.parametrize("has_digest", [True, False])
@@ -19,7 +20,7 @@ def test_a_changed_digest_causes_a_warning_but_the_first_digest_does_not(tmp_pat
     (tmp_path / "play.json").write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": [load, dump]}]))
     host = {
         **{"ansible_connection": "local", "java_home": "/java", "spark_daemons": "apache", "spark_conf_dir": str(tmp_path)},
-        "__preflight_host": {"facts": {"daemons": {"spark-master.service": "apache"}}},
+        "__preflight_host": {"facts": sample_facts(daemons={"spark-master.service": "apache"})},
     }
     (tmp_path / "hosts.json").write_text(json.dumps({"spark_masters": {"hosts": {"a": host}}}))
     code, output = run(tmp_path / "hosts.json", tmp_path / "play.json")

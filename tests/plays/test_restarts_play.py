@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from playing import run
+from preflight_samples import sample_facts
 
 SYSTEMCTL = """#!/bin/sh
 printf 'LoadState=loaded\\nActiveState=active\\nUnitFileState=enabled\\nMainPID=1\\nFragmentPath=%s\\n' "$0.unit"
@@ -44,7 +45,7 @@ def test_applications_that_would_lose_executors_are_listed_before_the_change(tmp
         "stand_ins": str(tmp_path),
         "_spark_worker_stamp": str(stamp),
         "__preflight_verdict": {"fragile": ["h"], "accept_application_loss": accepted},
-        "__preflight_host": {"facts": {"daemons": {"spark-worker.service": "apache"}, "spark_users": [executor], "master": master}},
+        "__preflight_host": {"facts": sample_facts(daemons={"spark-worker.service": "apache"}, spark_users=[executor], master=master)},
     }
     groups = {name: {"hosts": {"h": {}}} for name in ("zookeeper", "spark_masters", "spark_workers")}
     (tmp_path / "hosts.json").write_text(json.dumps({"all": {"hosts": {"h": {}}, "children": groups}}))

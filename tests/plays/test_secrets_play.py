@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 from playing import run
+from preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import file as backup_file
 from sparkd.coordination import backup, records
@@ -147,7 +148,7 @@ def test_a_new_master_gets_the_secrets_and_the_cas_of_the_master_that_it_replace
     deploy("m1", {})
     secrets, authorities = files("m1", "secure_secrets"), files("m1", "ca")
     assert "admin.password" in secrets and "web.pem" in authorities
-    deploy("m2", {"m1": {"__preflight_host": {"facts": {"security": {"services": ["master"]}}}}})
+    deploy("m2", {"m1": {"__preflight_host": {"facts": sample_facts(security={"services": ["master"]})}}})
     assert files("m2", "secure_secrets") == secrets and files("m2", "ca") == authorities
     assert files("m1", "secure_secrets") == secrets and not files("m1", "ca")
 
@@ -160,7 +161,7 @@ def test_a_user_is_removed_only_from_all_masters_and_with_consent(tmp_path: Path
         **{"spark_user": "root", "spark_group": "root", "spark_master_user": "root", "spark_state_dir": host},
         **{"cluster_secure": True, "spark_separate_users": True, "spark_recovery_mode": "NONE"},
     }
-    leader = {"__preflight_host": {"facts": {"master": {"status": "ALIVE", "owners": {"app-1": "ada", "app-2": "bob"}}}}}
+    leader = {"__preflight_host": {"facts": sample_facts(master={"status": "ALIVE", "owners": {"app-1": "ada", "app-2": "bob"}})}}
     (tmp_path / "hosts.json").write_text(json.dumps({"spark_masters": {"hosts": {"a": {}, "b": leader}}, "all": {"vars": everyone}}))
     task = {"ansible.builtin.import_role": {"name": "sparkd", "tasks_from": "secrets", "rolespec_validate": False}}
     (tmp_path / "play.yml").write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": [task]}]))

@@ -16,6 +16,7 @@ import pytest
 import yaml
 from certificates import Authority
 from playing import ROOT, run
+from preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_set
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import launcher
@@ -98,7 +99,7 @@ def rendered(tmp_path_factory: pytest.TempPathFactory) -> dict[str, dict[str, An
     hosts["users"] = {"spark_daemons": "sparkd", "cluster_secure": True, "spark_separate_users": True, "spark_shuffle_service": True}
     hosts["users"] |= {"spark_recovery_mode": "ZOOKEEPER", "destroy_confirm": "another"}
     hosts["sparkd"] |= {"spark_job_limits": True, "destroy_confirm": "spark", "destroy_data": True}
-    probed = {"facts": {"storage": {"paths": {VARIABLES["spark_recovery_directory"]: {"mount": "/mnt/shared"}}}}}
+    probed = {"facts": sample_facts(storage={"paths": {VARIABLES["spark_recovery_directory"]: {"mount": "/mnt/shared"}}})}
     shared = {**VARIABLES, "ansible_connection": "local", "__preflight_host": probed, "__zookeeper_state": {"myid": 0, "servers": {}}}
     shared["ansible_python_interpreter"] = sys.executable
     groups = {group: {"hosts": hosts} for group in ("zookeeper", "spark_masters", "spark_workers", "spark_history")}

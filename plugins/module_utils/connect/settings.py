@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.computed_sizes import computed_sizes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import sizes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import EXTENSIONS, configured
@@ -64,7 +65,7 @@ def properties(variables: Variables) -> dict[str, str]:
     }
     if variables["cluster_secure"]:
         found["spark.connect.grpc.binding.address"] = "127.0.0.1"
-    computed = variables["__preflight_sizes"]["properties"] if variables.get("spark_auto_size") else {}
+    computed = computed_sizes(variables)["properties"] if variables.get("spark_auto_size") else {}
     if sizes.PARALLELISM in computed:
         # The computed default is for an application without a core limit.
         found[sizes.PARALLELISM] = max(sizes.MIN_PARALLELISM, int(variables["spark_connect_cores"]))

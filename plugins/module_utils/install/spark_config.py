@@ -16,6 +16,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
     shell_assignments,
     spark_security,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.computed_sizes import computed_sizes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import heap
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import key_values, sparkd_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text, written
@@ -67,7 +68,7 @@ def worker_offer(variables: Variables) -> tuple[int, str]:
     memory = variables["spark_worker_memory"]
     if not (variables.get("spark_auto_size") and variables["cluster_is_worker"]):
         return cores, memory
-    computed_cores, computed_mb = json.loads(variables["__preflight_sizes"]["offers"])[variables["inventory_hostname"]]
+    computed_cores, computed_mb = json.loads(computed_sizes(variables)["offers"])[variables["inventory_hostname"]]
     return cores or computed_cores, memory or f"{computed_mb}m"
 
 
@@ -293,7 +294,7 @@ def application_defaults(variables: Variables, event_logs_reachable: bool, machi
         }
     properties |= warehouse_properties(variables)
     if variables.get("spark_auto_size"):
-        properties |= variables["__preflight_sizes"]["properties"]
+        properties |= computed_sizes(variables)["properties"]
     if variables["spark_tmp_dir"]:
         option = f"-Djava.io.tmpdir={variables['spark_tmp_dir']}"
         properties |= {"spark.driver.defaultJavaOptions": option, "spark.executor.defaultJavaOptions": option}

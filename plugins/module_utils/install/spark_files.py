@@ -21,6 +21,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
     spark_security,
     unit_paths,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.computed_sizes import computed_sizes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import heap, java_argument_file, java_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret, is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_config import JAVA_OPTS, JAVA_OPTS_FILE, Variables
@@ -150,9 +151,7 @@ def _secrets_group(variables: Variables) -> str:
 def _capacity_record(variables: Variables) -> Entry:
     """Return the file from which a run that does not reach all hosts computes the same default sizes."""
     is_kept = variables.get("spark_auto_size") and variables["cluster_is_master"]
-    return _optional(
-        f"{variables['spark_conf_dir']}/{unit_paths.CAPACITY_RECORD}", variables["__preflight_sizes"]["record"] if is_kept else ""
-    )
+    return _optional(f"{variables['spark_conf_dir']}/{unit_paths.CAPACITY_RECORD}", computed_sizes(variables)["record"] if is_kept else "")
 
 
 def _operator_token(variables: Variables) -> Entry:

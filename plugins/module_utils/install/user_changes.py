@@ -60,13 +60,13 @@ def connect_warning(before: Sequence[str], after: str) -> str:
 
 def lost_work(names: set[str], pages: Sequence[Mapping[str, Any]]) -> str:
     """Describe the work of the named users, or return an empty string if they have none. `pages` has each master's preflight probe."""
-    leaders = [page for page in pages if page.get("status") == "ALIVE"]
+    leaders = [page for page in pages if page and page["status"] == "ALIVE"]
     if names and not leaders:
         return (
             f"This run revokes the credentials of {', '.join(sorted(names))}, which ends their work. That work is unknown, because "
             "no master has reported the status ALIVE to preflight."
         )
-    owners = {item: runs_as(owner) for leader in leaders for item, owner in leader.get("owners", {}).items()}
+    owners = {item: runs_as(owner) for leader in leaders for item, owner in leader["owners"].items()}
     lost = [f"{one_line(item)} ({owner})" for item, owner in owners.items() if owner in names]
     more = f" and {len(lost) - LISTED} more" if len(lost) > LISTED else ""
     return f"This run revokes the credentials of users, which ends this work: {', '.join(lost[:LISTED])}{more}." if lost else ""

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import account_ids
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.account_ids import (
@@ -15,11 +14,10 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.accoun
     AccountId,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.accounts_probe import AccountFacts, WantedAccount
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, WantedAccount
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
 
-#: Each host's requirements, or each host's result of preflight_host.
-ByHost = Mapping[str, Mapping[str, Any]]
 #: Some programs treat larger ids as negative numbers.
 MAX_ID = 2**31 - 1
 #: The kernel's id for unmapped accounts, and -1 as a 16-bit number.
@@ -74,7 +72,7 @@ def shared_directories(inventory: Inventory, host: str) -> list[str]:
     return [location for location in locations if location.startswith(("/", "file:"))]
 
 
-def select(needs: ByHost, probes: ByHost) -> dict[str, int]:
+def select(needs: NeedsByHost, probes: ProbesByHost) -> dict[str, int]:
     """Return the id with which each missing account is created, by variable. With 0, each host allocates an id."""
     selected = {}
     for account in account_ids.ALL:
@@ -84,7 +82,7 @@ def select(needs: ByHost, probes: ByHost) -> dict[str, int]:
     return selected
 
 
-def evaluate(needs: ByHost, probes: ByHost) -> Iterator[Problem]:
+def evaluate(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
     """Yield the accounts whose ids differ from the inventory's, or differ between hosts where that matters."""
     yield from _collisions(needs, probes)
     for account in account_ids.ALL:
@@ -95,7 +93,7 @@ def evaluate(needs: ByHost, probes: ByHost) -> Iterator[Problem]:
             yield from _compare_hosts(account, hosts)
 
 
-def _collisions(needs: ByHost, probes: ByHost) -> Iterator[Problem]:
+def _collisions(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
     """Yield the missing accounts whose selected id is also that of the masters' account or of the cluster's other group."""
     selected = select(needs, probes)
     for account in account_ids.ALL:
@@ -113,14 +111,14 @@ def _collisions(needs: ByHost, probes: ByHost) -> Iterator[Problem]:
         yield Problem(_names(new_hosts), account.variable, str(number), problem, f"set {account.variable} and {other} to different ids.")
 
 
-def _host_accounts(account: AccountId, needs: ByHost, probes: ByHost) -> list[HostAccount]:
+def _host_accounts(account: AccountId, needs: NeedsByHost, probes: ProbesByHost) -> list[HostAccount]:
     """Return the state of an account on each probed host that needs it."""
     hosts = []
     for host, probe in probes.items():
         if "facts" not in probe or host not in needs or account.variable not in needs[host]["accounts"]:
             continue
-        wanted: WantedAccount = needs[host]["accounts"][account.variable]
-        facts: AccountFacts = probe["facts"]["accounts"]
+        wanted = needs[host]["accounts"][account.variable]
+        facts = probe["facts"]["accounts"]
         hosts.append(
             HostAccount(
                 host=host,

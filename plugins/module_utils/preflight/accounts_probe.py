@@ -3,29 +3,14 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TypedDict
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import security_probe
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import AccountFacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import WantedAccount
 
 #: These file systems store numeric owners for several hosts.
 NETWORK_FILE_SYSTEMS = ("nfs", "nfs4", "ceph", "fuse.ceph-fuse", "fuse.glusterfs", "lustre", "gpfs", "beegfs")
-
-
-class WantedAccount(TypedDict):
-    """A "user" or a "group". `id` is 0 unless the inventory sets it."""
-
-    kind: str
-    name: str
-    id: int
-
-
-class AccountFacts(TypedDict):
-    """A host's accounts. The keys of both mappings are variables such as spark_uid."""
-
-    ids: dict[str, int]  # The ids of the accounts that exist.
-    holders: dict[str, str]  # The other accounts that have a configured id.
-    network_mounts: list[str]
 
 
 def probe(wanted: dict[str, WantedAccount], mount_table: Path = Path("/proc/mounts")) -> AccountFacts:

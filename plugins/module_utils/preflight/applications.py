@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settings import application_name
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import one_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.lines import line_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost, HostFacts, MasterFacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, Requirements
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost, measured_facts
 
 #: The maximum number of names that a message lists.
 NAMES = 5
@@ -37,16 +39,16 @@ class Application:
         return f"{self.id} ({about})" if about else self.id
 
 
-def judge(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping[str, Any]], accepted: bool) -> list[Problem]:
+def judge(needs: NeedsByHost, measured: ProbesByHost, accepted: bool) -> list[Problem]:
     """Return the problems that the requested Spark versions cause for running applications, as warnings if ``accepted`` is true.
 
     ``needs`` has each host's requirements from the inventory, and ``measured`` has each host's result of preflight_host.
     """
-    facts = {host: result["facts"] for host, result in measured.items() if "facts" in result}
+    facts = measured_facts(measured)
     moving = {
         host: str(found["spark_installed"])
         for host, found in facts.items()
-        if found.get("spark_installed") and needs.get(host, {}).get("spark_version") not in ("", None, found["spark_installed"])
+        if found["spark_installed"] and host in needs and needs[host]["spark_version"] not in ("", found["spark_installed"])
     }
     running = applications(facts)
     found = [
@@ -57,14 +59,19 @@ def judge(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping
     return [replace(problem, warning=problem.warning or accepted) for problem in found]
 
 
-def applications(facts: Mapping[str, Mapping[str, Any]]) -> list[Application]:
+def find_leaders(facts: FactsByHost) -> list[MasterFacts]:
+    """Return the state of each master that reports the status ALIVE."""
+    return [found["master"] for found in facts.values() if found["master"] and found["master"]["status"] == "ALIVE"]
+
+
+def applications(facts: FactsByHost) -> list[Application]:
     """Return the applications that the leader lists. If there is no leader, derive them from the running executors."""
     places: dict[str, dict[str, str]] = {}
     for host, found in facts.items():
-        for user in found.get("spark_users", ()):
+        for user in found["spark_users"]:
             if user["application"]:
                 places.setdefault(user["application"], {})[host] = _version(user["version"])
-    pages = [found["master"] for found in facts.values() if (found.get("master") or {}).get("status") == "ALIVE"]
+    pages = find_leaders(facts)
     if not pages:
         return [Application(name, "", "", hosts) for name, hosts in sorted(places.items())]
     # A Connect server never finishes, and site.yml restarts it by itself. Its application must not block a change.
@@ -83,28 +90,26 @@ def _version(directory: str) -> str:
     return directory.removeprefix("spark-")
 
 
-def _runs(facts: Mapping[str, Any], kind: str) -> bool:
-    return bool(facts.get("daemons", {}).get("spark-worker.service") == kind)
+def _runs(facts: HostFacts, kind: str) -> bool:
+    return bool(facts["daemons"].get("spark-worker.service") == kind)
 
 
-def _served(facts: Mapping[str, Any]) -> list[str]:
+def _served(facts: HostFacts) -> list[str]:
     """Return the Spark versions that a running sparkd worker offers: the active version and the extra versions in its unit."""
-    further = [_version(user["version"]) for user in facts.get("spark_users", ()) if user["program"] == "sparkd"]
-    return [version for version in dict.fromkeys([facts.get("spark_installed", ""), *further]) if version]
+    further = [_version(user["version"]) for user in facts["spark_users"] if user["program"] == "sparkd"]
+    return [version for version in dict.fromkeys([facts["spark_installed"], *further]) if version]
 
 
-def _removed_minor_versions(
-    needs: Mapping[str, Mapping[str, Any]], facts: Mapping[str, Mapping[str, Any]], running: Sequence[Application]
-) -> Iterator[Problem]:
+def _removed_minor_versions(needs: NeedsByHost, facts: FactsByHost, running: Sequence[Application]) -> Iterator[Problem]:
     """Find minor versions of Spark that running applications use and that the run would remove from sparkd workers."""
     hosts: dict[str, list[str]] = {}
     served: dict[str, str] = {}
     kept: list[str] = []
     for host, found in facts.items():
-        need = needs.get(host, {})
-        if not _runs(found, "sparkd") or need.get("daemons") != "sparkd":
+        need = needs.get(host)
+        if not need or not _runs(found, "sparkd") or need["daemons"] != "sparkd":
             continue
-        kept = [str(version) for version in need.get("extra_versions", ())]
+        kept = [str(version) for version in need["extra_versions"]]
         served |= {line_of(version): version for version in _served(found)}
         for version in _served(found):
             if line_of(version) not in map(line_of, [need["spark_version"], *kept]):
@@ -128,13 +133,13 @@ def _removed_minor_versions(
 
 
 def _killed_executors(
-    needs: Mapping[str, Mapping[str, Any]],
-    facts: Mapping[str, Mapping[str, Any]],
+    needs: NeedsByHost,
+    facts: FactsByHost,
     moving: Mapping[str, str],
     running: Sequence[Application],
 ) -> Iterator[Problem]:
     """Find executors that would be killed when an Apache worker restarts with a different Spark version."""
-    hosts = [host for host in moving if ends_with_worker(needs.get(host, {}), facts[host])]
+    hosts = [host for host in moving if ends_with_worker(needs[host], facts[host])]
     if hosts:
         wanted = str(needs[hosts[0]]["spark_version"])
         patch = all(line_of(moving[host]) == line_of(wanted) for host in hosts)
@@ -142,24 +147,24 @@ def _killed_executors(
         yield from _restarts(hosts, running, ("spark_version", wanted), f"with Spark {wanted}", after)
 
 
-def ends_with_worker(need: Mapping[str, Any], facts: Mapping[str, Any]) -> bool:
+def ends_with_worker(need: Requirements, facts: HostFacts) -> bool:
     """Return whether restarting the host's worker would kill executors. That requires Apache's Worker before and after the run."""
-    return _runs(facts, "apache") and need.get("daemons") == "apache" and any(user["application"] for user in facts.get("spark_users", ()))
+    return _runs(facts, "apache") and need["daemons"] == "apache" and any(user["application"] for user in facts["spark_users"])
 
 
-def fragile(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping[str, Any]]) -> list[str]:
+def fragile(needs: NeedsByHost, measured: ProbesByHost) -> list[str]:
     """Return the hosts that keep their Spark version but would lose executors if a configuration change restarted the worker."""
-    facts = {host: result["facts"] for host, result in measured.items() if "facts" in result}
+    facts = measured_facts(measured)
     return [
         host
         for host, found in facts.items()
-        if ends_with_worker(needs.get(host, {}), found) and found.get("spark_installed") == needs[host].get("spark_version")
+        if needs.get(host) and ends_with_worker(needs[host], found) and found["spark_installed"] == needs[host]["spark_version"]
     ]
 
 
-def judge_restarts(reasons: Mapping[str, str], measured: Mapping[str, Mapping[str, Any]], accepted: bool) -> list[Problem]:
+def judge_restarts(reasons: Mapping[str, str], measured: ProbesByHost, accepted: bool) -> list[Problem]:
     """Return the problems of applications that lose executors when Apache workers restart. ``reasons`` maps each host to the cause."""
-    running = applications({host: result["facts"] for host, result in measured.items() if "facts" in result})
+    running = applications(measured_facts(measured))
     why = f"because their configuration has changed ({'; '.join(dict.fromkeys(reasons.values()))})"
     after = "they will get new executors and recompute lost work"
     found = _restarts(list(reasons), running, ("accept_application_loss", "false"), why, after)
@@ -181,15 +186,15 @@ def _restarts(hosts: Sequence[str], running: Sequence[Application], what: tuple[
 
 
 def _linked(
-    needs: Mapping[str, Mapping[str, Any]],
-    facts: Mapping[str, Mapping[str, Any]],
+    needs: NeedsByHost,
+    facts: FactsByHost,
     moving: Mapping[str, str],
     running: Sequence[Application],
 ) -> Iterator[Problem]:
     """Find running programs that read Spark's files through the spark_home symlink. The run will point it to another version."""
     by_id = {app.id: str(app) for app in running}
     for host, version in moving.items():
-        linked = [user for user in facts[host].get("spark_users", ()) if user["linked"] and user["program"] not in DAEMONS]
+        linked = [user for user in facts[host]["spark_users"] if user["linked"] and user["program"] not in DAEMONS]
         if _runs(facts[host], "apache"):
             # Do not report the executors here, because restarting Apache's Worker kills them anyway.
             linked = [user for user in linked if not user["application"]]

@@ -7,7 +7,6 @@ import math
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TypedDict
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import sizing
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
@@ -16,6 +15,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_p
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults, owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import AutoSizeRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.precedence import SIZE_VARIABLES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.memory_limits import parse_mb
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.sizes import HEAP_SHARE, SMALL_HEAP_MB, ProcessSize
@@ -30,16 +30,6 @@ _SIZE_PROPERTY = re.compile(
     r"spark\.(?:(?:driver|executor)\.(?:cores|memory|memoryOverhead|pyspark\.memory)|memory\.offHeap\.\w+|task\.cpus"
     r"|default\.parallelism|dynamicAllocation\.enabled)"
 )
-
-
-class Request(TypedDict):
-    """A host's settings. `cores` and `memory_mb` are its explicit offer, or 0."""
-
-    cores: int
-    memory_mb: int
-    services_mb: int
-    limits: bool
-    properties: dict[str, str]
 
 
 @dataclass
@@ -70,14 +60,14 @@ def check(inventory: Inventory) -> Iterator[Problem]:
         yield Problem(enabled, VARIABLE, "true", problem, "set spark_inherit_defaults: true.", warning=True)
 
 
-def request(inventory: Inventory, host: str) -> Request | None:
+def request(inventory: Inventory, host: str) -> AutoSizeRequest | None:
     """Return a host's input for `compute`, or None without spark_auto_size."""
     if host not in inventory.spark_hosts() or not as_bool(inventory.get(host, VARIABLE)):
         return None
     memory_mb, cores = defaults.configured_offer(inventory, host)
     properties = {SIZE_VARIABLES[entry.name]: entry.value for entry in owned.environment(inventory, host) if entry.name in SIZE_VARIABLES}
     properties |= written(owned.mapping(inventory, host, "spark_defaults"))
-    return Request(
+    return AutoSizeRequest(
         cores=cores,
         memory_mb=int(memory_mb),
         services_mb=_services_mb(inventory, host),
@@ -105,7 +95,7 @@ def _services_mb(inventory: Inventory, host: str) -> int:
 
 
 def compute(
-    workers: Mapping[str, Request], hardware: Mapping[str, Capacity], explicit: Mapping[str, str], kept_record: str | None
+    workers: Mapping[str, AutoSizeRequest], hardware: Mapping[str, Capacity], explicit: Mapping[str, str], kept_record: str | None
 ) -> Sizes:
     """Return the offers of the workers whose `hardware` is known, and the default sizes.
 

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
 
 BALANCER = "spark_connect_balancer"
 
@@ -77,12 +78,12 @@ def _balancer(inventory: Inventory, servers: list[str]) -> Iterator[Problem]:
             yield Problem(hosts, BALANCER, shown, problem, "give the load balancer a DNS name of its own.", warning=True)
 
 
-def evaluate(needs: Mapping[str, Mapping[str, Any]], facts: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:
+def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Find the hosts whose installed distribution has no Connect server. The role checks a distribution that the run installs."""
     hosts = tuple(
         host
         for host, found in facts.items()
-        if needs[host].get("connect") and found.get("spark_installed") == needs[host]["spark_version"] and not found["spark_has_connect"]
+        if needs[host]["connect"] and found["spark_installed"] == needs[host]["spark_version"] and not found["spark_has_connect"]
     )
     if hosts:
         yield Problem(hosts, "spark_version", needs[hosts[0]]["spark_version"], settings.NO_JAR, settings.NO_JAR_FIX)

@@ -9,6 +9,8 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors, spark_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import CONNECTORS
 
 VARIABLE = "spark_connectors"
@@ -69,10 +71,10 @@ def unsupported(inventory: Inventory, host: str, variable: str) -> str:
     return location if re.match("s3[an]?:", location) and not is_supplied else ""
 
 
-def evaluate(needs: Mapping[str, Mapping[str, Any]], facts: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:
+def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Reject event logs on S3 if the history server's Spark cannot read them."""
     for host, found in facts.items():
-        if needs[host].get("s3_event_logs") and found.get("spark_has_s3") is False:
+        if needs[host]["s3_event_logs"] and found and not found["spark_has_s3"]:
             problem = "Spark has no S3 connector, so the history server and every application would fail."
             yield Problem((host,), "spark_history_dir", show("", needs[host]["s3_event_logs"]), problem, ADD_S3)
 

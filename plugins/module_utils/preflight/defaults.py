@@ -8,12 +8,14 @@ from __future__ import annotations
 import dataclasses
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, meant_by, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import HostFacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, SizesRequest
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost, measured_facts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.spark_names import PROPERTIES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.values import SIZE_UNITS, TIME_UNITS
 
@@ -183,31 +185,39 @@ def _addresses(inventory: Inventory) -> Iterator[Problem]:
         yield Problem(tuple(shared), f"spark_defaults, {name}", show(name, address), problem, fix, warning=True)
 
 
-def request(inventory: Inventory, host: str) -> dict[str, Any]:
+def request(inventory: Inventory, host: str) -> SizesRequest:
     """Return a host's input for ``evaluate``: the memory and core settings in spark_defaults, and its worker's configured resources."""
     properties = written(owned.mapping(inventory, host, "spark_defaults")) if host in inventory.spark_hosts() else {}
     sizes = {name: str(value) for name, value in properties.items() if re.fullmatch(r"spark\.\w+\.(?:memory|cores|cpus)", name)}
     return {"properties": sizes, "offer": list(configured_offer(inventory, host)) if host in inventory.members("spark_workers") else []}
 
 
-def evaluate(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping[str, Any]]) -> list[Problem]:
+def _default_offer(facts: HostFacts | None) -> Offer:
+    """Return what a worker offers without configuration. An unknown amount is 0."""
+    if not facts:
+        return 0, 0
+    memory_mb = max(facts["memory_mb"] - RESERVED_MB, RESERVED_MB) if facts["memory_mb"] else 0
+    return memory_mb, facts["cores"]
+
+
+def evaluate(needs: NeedsByHost, measured: ProbesByHost) -> list[Problem]:
     """Warn about executors and drivers that are too large for every worker, based on the measured hardware.
 
     A worker whose hardware was not measured is assumed to be large enough.
     """
+    facts = measured_facts(measured)
     configured: set[Offer] = set()
     actual: set[Offer] = set()
     hosts_of: dict[Sequence[tuple[str, str]], list[str]] = {}
     for host, need in needs.items():
-        sizes = need.get("sizes", {})
-        if sizes.get("properties"):
+        sizes = need["sizes"]
+        if sizes["properties"]:
             hosts_of.setdefault(tuple(sizes["properties"].items()), []).append(host)
-        if sizes.get("offer"):
+        if sizes["offer"]:
             memory, cores = sizes["offer"]
-            facts = measured.get(host, {}).get("facts", {})
-            available = max(facts["memory_mb"] - RESERVED_MB, RESERVED_MB) if facts.get("memory_mb") else 0
-            configured.add((memory, cores))
-            actual.add((memory or available, cores or facts.get("cores", 0)))
+            configured.add((memory, int(cores)))
+            default_mb, default_cores = _default_offer(facts.get(host))
+            actual.add((memory or default_mb, int(cores) or default_cores))
     return [
         dataclasses.replace(_warning(dict(items), *finding), hosts=tuple(hosts))
         for items, hosts in hosts_of.items()

@@ -3,14 +3,21 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.survey import UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.takeover import BACKUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS, Inventory, Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import ForeignConflict, HostFacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import (
+    ForeignRequest,
+    NeedsByHost,
+    RequiredPort,
+    Requirements,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
 
 CONSENT = "run once with -e takeover_replace=true"
 GUIDE = "See docs/moving-from-a-hand-built-cluster.md."
@@ -57,11 +64,11 @@ ACCOUNT_TEXTS = {
 }
 
 
-def request(inventory: Inventory, host: str) -> dict[str, Any]:
+def request(inventory: Inventory, host: str) -> ForeignRequest:
     """Return the locations and the accounts that the host's roles use."""
     get = inventory.values[host].get
     logins = all(as_bool(get(name)) is not False for name in ("ssh_trust_enabled", "ssh_trust_verify"))
-    result: dict[str, Any] = {"replace": bool(as_bool(get("takeover_replace"))), "logins": logins}
+    result: ForeignRequest = {"replace": bool(as_bool(get("takeover_replace"))), "logins": logins}
     if host in inventory.spark_hosts():
         groups = [group for group in KNOWN_GROUPS if host in inventory.members(group)]
         line = inventory.lines.get(".".join(str(get("spark_version")).split(".")[:2]), {})
@@ -71,7 +78,7 @@ def request(inventory: Inventory, host: str) -> dict[str, Any]:
     return result
 
 
-def evaluate(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping[str, Any]]) -> list[Problem]:
+def evaluate(needs: NeedsByHost, measured: ProbesByHost) -> list[Problem]:
     """Return the problems that the probes found. Hosts with the same problem share one entry."""
     hosts: dict[Problem, list[str]] = {}
     for host, result in measured.items():
@@ -80,8 +87,8 @@ def evaluate(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapp
     return [dataclasses.replace(problem, hosts=tuple(names)) for problem, names in hosts.items()]
 
 
-def _problems(need: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[Problem]:
-    found = facts.get("foreign")
+def _problems(need: Requirements, facts: HostFacts) -> Iterator[Problem]:
+    found = facts["foreign"]
     if not found:
         return
     listeners = _listeners(need, facts)
@@ -99,18 +106,20 @@ def _problems(need: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[Pro
             yield Problem((), entry["variable"], str(entry["port"]), problem, fix)
 
 
-def _listeners(need: Mapping[str, Any], facts: Mapping[str, Any]) -> dict[str, list[Mapping[str, Any]]]:
+def _listeners(need: Requirements, facts: HostFacts) -> dict[str, list[RequiredPort]]:
     """Return the required ports that are in use, by unit. Only other software's units that have one of this project's names count."""
-    found: dict[str, list[Mapping[str, Any]]] = {}
-    for entry in need.get("ports", ()):
-        holder = facts["ports"].get(str(entry["port"]), {})
-        units = {holder.get("unit"), *holder.get("units", ())} & set(UNITS)
+    found: dict[str, list[RequiredPort]] = {}
+    for entry in need["ports"]:
+        holder = facts["ports"].get(str(entry["port"]))
+        if not holder:
+            continue
+        units = {holder["unit"], *holder.get("units", ())} & set(UNITS)
         if units and not units & set(facts["foreign"]["units"]):
             found.setdefault(min(units), []).append(entry)
     return found
 
 
-def _conflict(conflict: Mapping[str, Any], ports: list[str], has_consent: bool) -> Problem:
+def _conflict(conflict: ForeignConflict, ports: list[str], has_consent: bool) -> Problem:
     kind, variable = conflict["kind"], conflict["variable"]
     problem, keep, effect = (text.format(**conflict) for text in TEXTS[kind])
     problem += f" The service listens on port {name_list(ports)}." if ports else ""

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import has_launcher
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.runtimes import version_tuple
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import LauncherRequest, NeedsByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
 
 LIMITS = "spark_job_limits"
 #: The first version with ProtectProc. The launcher's other settings work with system.MIN_SYSTEMD.
@@ -25,7 +26,7 @@ def check(inventory: Inventory) -> Iterator[Problem]:
         yield Problem(others, LIMITS, "false", "Other masters or workers have limits.", f"set {LIMITS} once, in group_vars/all.")
 
 
-def request(inventory: Inventory, host: str) -> dict[str, Any]:
+def request(inventory: Inventory, host: str) -> LauncherRequest:
     """Return what `launcher_probe` must inspect on a host. ``code`` has the paths from which the launcher runs as root."""
     get = inventory.values[host].get
     runs = host in inventory.members("spark_workers") and has_launcher(get)
@@ -37,14 +38,15 @@ def request(inventory: Inventory, host: str) -> dict[str, Any]:
     }
 
 
-def evaluate(needs: Mapping[str, Mapping[str, Any]], probes: Mapping[str, Mapping[str, Any]], stops_all: bool) -> Iterator[Problem]:
+def evaluate(needs: NeedsByHost, probes: ProbesByHost, stops_all: bool) -> Iterator[Problem]:
     """Return the problems of the probed hosts. ``stops_all`` is true if the run stops all daemons before it starts any."""
     for host, probe in probes.items():
-        need, found = needs[host].get("launcher", {}), probe["facts"].get("launcher", {})
+        need = needs[host]["launcher"]
+        found = probe["facts"]["launcher"]
         if found.get("outdated") and not stops_all:
             problem = f"{' and '.join(found['outdated'])} must be upgraded first, because the running release would ignore the limits."
             yield Problem((host,), LIMITS, "true", problem, f"run site.yml once without {LIMITS}, and then again with it.")
-        if not need.get("code"):
+        if not need["code"]:
             continue
         if need["limits"] and (missing := [name for name in ("memory", "cpu") if name not in found["controllers"]]):
             problem = f"The host cannot enforce limits, because these cgroup controllers are missing or read-only: {', '.join(missing)}."
@@ -53,7 +55,7 @@ def evaluate(needs: Mapping[str, Mapping[str, Any]], probes: Mapping[str, Mappin
         for variable, path in found["untrusted"].items():
             problem = f"The launcher runs as root from this path, but an account other than root can change {path}."
             yield Problem((host,), variable, need["code"][variable], problem, f"make {path} writable only by root, or change {variable}.")
-        systemd = probe.get("survey", {}).get("systemd")
+        systemd = probe["survey"]["systemd"] if "survey" in probe else ""
         if need["users"] and systemd and version_tuple(systemd) < version_tuple(PROTECT_PROC_SYSTEMD):
             problem = "With this version, jobs can see the command lines of other users' processes."
             yield Problem((host,), "systemd", systemd, problem, f"use systemd {PROTECT_PROC_SYSTEMD} or later.", warning=True)

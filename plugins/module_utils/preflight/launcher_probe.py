@@ -5,22 +5,31 @@ from __future__ import annotations
 import hashlib
 import os
 import stat
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from pathlib import Path
-from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import LAUNCHER_UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.launcher import SCRIPT
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import LauncherFacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import LauncherRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import text_or_empty
 
 
-def probe(request: Mapping[str, Any], running: Iterable[str], root: Path = Path("/")) -> dict[str, Any]:
+def probe(request: LauncherRequest, running: Iterable[str], root: Path = Path("/")) -> LauncherFacts:
     """Return the facts that `launcher.evaluate` needs. ``running`` has the units of the running masters and workers."""
-    found: dict[str, Any] = {"installed": any((root / "etc/systemd/system" / unit).exists() for unit in LAUNCHER_UNITS)}
-    if request.get("limits"):
-        found |= {"controllers": _controllers(root), "outdated": _outdated(Path(request["install_root"]), running, root)}
-    return found | {"untrusted": {name: path for name, code in request.get("code", {}).items() if (path := _untrusted(Path(code)))}}
+    installed = any((root / "etc/systemd/system" / unit).exists() for unit in LAUNCHER_UNITS)
+    facts = LauncherFacts(installed=installed, untrusted={})
+    if not request:
+        return facts
+    if request["limits"]:
+        facts["controllers"] = _controllers(root)
+        facts["outdated"] = _outdated(Path(request["install_root"]), running, root)
+    for variable, code in request["code"].items():
+        path = _untrusted(Path(code))
+        if path:
+            facts["untrusted"][variable] = path
+    return facts
 
 
 def _controllers(root: Path) -> list[str]:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import LayoutFacts
 
 
 @dataclass(frozen=True)
@@ -17,7 +17,7 @@ class Host:
     address: str  # cluster_address
     ssh_ip: str  # ansible_host, if only that variable gives the host an IP address for /etc/hosts.
     own: Sequence[str] = ()  # The addresses of the host's interfaces. The default address is first.
-    deployed: Mapping[str, Any] = field(default_factory=dict)
+    deployed: LayoutFacts = field(default_factory=LayoutFacts)
     has_daemon: bool = False  # The host is a master or a worker, which binds to cluster_address.
     listens: bool = False  # That daemon is listening.
 
@@ -32,12 +32,12 @@ class Host:
         return self.listens or self.address.lower() in self.deployed.get("bindable", ())
 
 
-def order(masters: Sequence[Mapping[str, Any]]) -> dict[str, str]:
+def order(masters: Sequence[LayoutFacts]) -> dict[str, str]:
     """Return each group's deployed names, separated by spaces. The first master that has a group's names takes precedence."""
     return {group: names for master in reversed(masters) for group, names in master.get("order", {}).items() if names}
 
 
-def addresses(hosts: Sequence[Host], masters: Sequence[Mapping[str, Any]]) -> dict[str, str]:
+def addresses(hosts: Sequence[Host], masters: Sequence[LayoutFacts]) -> dict[str, str]:
     """Return the IP address of each host that does not use its ansible_host. The address is empty if it is unknown in this run."""
     deployed = dict(entry.rsplit("=", 1) for master in reversed(masters) for entry in master.get("addresses", "").split())
     cluster_works = any(host.has_daemon and host.works for host in hosts)

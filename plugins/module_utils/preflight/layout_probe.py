@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CAPACITY_RECORD
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_probe
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import LayoutFacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import LayoutRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import etc_hosts
 
 
-def probe(request: Mapping[str, Any], root: Path = Path("/")) -> dict[str, Any]:
-    """Return the input of layout.py. ``request`` has the keys ``host``, ``master`` and ``conf_dir``.
+def probe(request: LayoutRequest, root: Path = Path("/")) -> LayoutFacts:
+    """Return the input of layout.py.
 
     Only a master reports the other hosts, so the results of all hosts grow linearly with the cluster.
     """
@@ -31,7 +31,7 @@ def probe(request: Mapping[str, Any], root: Path = Path("/")) -> dict[str, Any]:
     # /etc/hosts may be a symlink.
     conf, addresses = request["conf_dir"], etc_hosts.managed_addresses(untrusted_files.text_or_empty((root / "etc/hosts").resolve()))
     own = addresses.get(request["host"].lower(), "")
-    result = {
+    result: LayoutFacts = {
         "address": own,
         "bindable": [name for name, address in addresses.items() if address == own and network_probe.can_bind(name)],
         "has_spark": Path(root, "etc/profile.d/spark-ha.sh").exists(),

@@ -10,6 +10,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue impo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import MACHINES, PYTHONS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import DiskSpace, HostFacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, Requirements
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult, ProbesByHost, measured_facts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import changes_id, duplicate_ids, stored_id
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import forget_host_key
 
@@ -29,8 +32,8 @@ class Limits:
 
 
 def judge(
-    needs: Mapping[str, Mapping[str, Any]],
-    measured: Mapping[str, Mapping[str, Any]],
+    needs: NeedsByHost,
+    measured: ProbesByHost,
     limits: Limits,
     lines: Mapping[str, Mapping[str, Any]],
 ) -> list[Problem]:
@@ -46,7 +49,8 @@ def judge(
             # has an error ("trouble"). system.py checks such hosts.
             found += [_probe_failure(host, result)] if "trouble" in result or "survey" not in result else []
             continue
-        need, facts = needs.get(host, {}), result["facts"]
+        need = needs.get(host)
+        facts = result["facts"]
         if not need:
             continue
         if "external_error" in result:
@@ -67,17 +71,17 @@ def judge(
     return found
 
 
-def probe_failures(measured: Mapping[str, Mapping[str, Any]]) -> list[Problem]:
+def probe_failures(measured: ProbesByHost) -> list[Problem]:
     """Return a problem for each host whose probe failed."""
     return [_probe_failure(host, result) for host, result in measured.items() if "trouble" in result]
 
 
-def switches_daemons(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping[str, Any]]) -> bool:
+def switches_daemons(needs: NeedsByHost, measured: ProbesByHost) -> bool:
     """Return whether the run would replace one daemon implementation with the other."""
-    return any(need.get("migrating") for need in needs.values()) or any(_kinds(needs, measured))
+    return any(need["migrating"] for need in needs.values()) or any(_kinds(needs, measured))
 
 
-def _probe_failure(host: str, result: Mapping[str, Any]) -> Problem:
+def _probe_failure(host: str, result: HostResult) -> Problem:
     """Return the reason why a host's probe failed, with a matching fix."""
     trouble = str(result.get("trouble", "no answer"))
     low = trouble.lower()
@@ -104,7 +108,7 @@ def _probe_failure(host: str, result: Mapping[str, Any]) -> Problem:
     return Problem((host,), what, "", trouble, fix)
 
 
-def _basics(host: str, facts: Mapping[str, Any], limits: Limits) -> Iterator[Problem]:
+def _basics(host: str, facts: HostFacts, limits: Limits) -> Iterator[Problem]:
     """Check root access, systemd and the Python version."""
     if not facts["root"]:
         yield Problem(
@@ -124,9 +128,9 @@ def _basics(host: str, facts: Mapping[str, Any], limits: Limits) -> Iterator[Pro
         )
 
 
-def _space(host: str, need: Mapping[str, Any], facts: Mapping[str, Any], limits: Limits) -> Iterator[Problem]:
+def _space(host: str, need: Requirements, facts: HostFacts, limits: Limits) -> Iterator[Problem]:
     """Check the memory, and the free space of each file system."""
-    memory_mb = limits.memory_mb or (MEMORY_SPARKD_MB if need.get("sparkd_python") else MEMORY_JVM_MB)
+    memory_mb = limits.memory_mb or (MEMORY_SPARKD_MB if need["sparkd_python"] else MEMORY_JVM_MB)
     if facts["memory_mb"] < memory_mb:
         yield Problem(
             (host,),
@@ -135,7 +139,7 @@ def _space(host: str, need: Mapping[str, Any], facts: Mapping[str, Any], limits:
             f"The host has {facts['memory_mb']} MiB of memory, too little for its daemons.",
             "add memory to the host, or lower preflight_min_memory_mb.",
         )
-    by_device: dict[Any, list[Mapping[str, Any]]] = {}
+    by_device: dict[int, list[DiskSpace]] = {}
     for disk in facts["disks"]:
         by_device.setdefault(disk["device"], []).append(disk)
     for disks in by_device.values():
@@ -160,7 +164,7 @@ def clock_skew(between: Sequence[float], host_time: float) -> float:
     return max(0.0, host_time - after)
 
 
-def _clock(host: str, result: Mapping[str, Any], limits: Limits) -> Iterator[Problem]:
+def _clock(host: str, result: HostResult, limits: Limits) -> Iterator[Problem]:
     skew = clock_skew(result["between"], result["facts"]["time"])
     if abs(skew) > limits.clock_skew_s:
         yield Problem(
@@ -172,7 +176,7 @@ def _clock(host: str, result: Mapping[str, Any], limits: Limits) -> Iterator[Pro
         )
 
 
-def _ports(host: str, need: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[Problem]:
+def _ports(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]:
     """Find required ports that are held by a process outside the project's units."""
     for entry in need["ports"]:
         holder = facts["ports"].get(str(entry["port"]))
@@ -191,7 +195,7 @@ def _ports(host: str, need: Mapping[str, Any], facts: Mapping[str, Any]) -> Iter
         )
 
 
-def _names(host: str, need: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[Problem]:
+def _names(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]:
     """Find peer names that resolve wrongly or not at all. This applies only if the roles do not manage /etc/hosts."""
     for name, address in need["names"].items():
         found = facts["names"].get(name, [])
@@ -206,12 +210,12 @@ def _names(host: str, need: Mapping[str, Any], facts: Mapping[str, Any]) -> Iter
 
 def _java(
     host: str,
-    need: Mapping[str, Any],
-    facts: Mapping[str, Any],
+    need: Requirements,
+    facts: HostFacts,
     lines: Mapping[str, Mapping[str, Any]],
 ) -> Iterator[Problem]:
     """Check that java_home contains a Java version that this Spark supports."""
-    wanted_lines = [".".join(version.split(".")[:2]) for version in (need["spark_version"], *need.get("extra_versions", ()))]
+    wanted_lines = [".".join(version.split(".")[:2]) for version in (need["spark_version"], *need["extra_versions"])]
     if any(line not in lines for line in wanted_lines):
         return
     line = " and ".join(wanted_lines)
@@ -238,13 +242,13 @@ def _java(
             )
 
 
-def _sparkd(host: str, need: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[Problem]:
+def _sparkd(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]:
     """Check that sparkd supports the host's Python version and architecture."""
-    path, version = need.get("sparkd_python", ""), facts.get("sparkd_python", "")
+    path, version = need["sparkd_python"], facts["sparkd_python"]
     if not path:
         return
-    security = need.get("security", {})
-    or_apache = "" if security.get("secure") or security.get("zookeeper_tls") else ", or set spark_daemons: apache"
+    security = need["security"]
+    or_apache = "" if security["secure"] or security["zookeeper_tls"] else ", or set spark_daemons: apache"
     if version not in PYTHONS:
         yield Problem(
             (host,),
@@ -253,20 +257,20 @@ def _sparkd(host: str, need: Mapping[str, Any], facts: Mapping[str, Any]) -> Ite
             f"The interpreter is {'missing' if version in ('', 'missing') else f'Python {version}'}; sparkd supports {name_list(PYTHONS)}.",
             f"remove sparkd_python, so that the roles find or install a supported Python{or_apache}.",
         )
-    if facts.get("machine") not in MACHINES:
+    if facts["machine"] not in MACHINES:
         yield Problem(
             (host,),
             "spark_daemons",
             "sparkd",
-            f"The host's architecture is {facts.get('machine')}, but sparkd's pinned packages support only {name_list(MACHINES)}.",
+            f"The host's architecture is {facts['machine']}, but sparkd's pinned packages support only {name_list(MACHINES)}.",
             f"use another host{or_apache}.",
         )
 
 
-def _programs(host: str, need: Mapping[str, Any], facts: Mapping[str, Any]) -> Iterator[Problem]:
+def _programs(host: str, need: Requirements, facts: HostFacts) -> Iterator[Problem]:
     """Check that the required programs exist, and that Java can load libraries from the temporary directory."""
-    found = facts.get("programs", {})
-    for name, variable in need.get("programs", {}).items():
+    found = facts["programs"]
+    for name, variable in need["programs"].items():
         if variable == "spark_python" and found.get(name) == "":
             yield Problem(
                 (host,),
@@ -275,7 +279,7 @@ def _programs(host: str, need: Mapping[str, Any], facts: Mapping[str, Any]) -> I
                 'This program does not exist, so every PySpark application would fail with "No such file or directory".',
                 f"install the program on the host, or remove {variable} to use the Python that the roles provide.",
             )
-    if facts.get("noexec"):
+    if facts["noexec"]:
         yield Problem(
             (host,),
             "spark_tmp_dir",
@@ -283,16 +287,16 @@ def _programs(host: str, need: Mapping[str, Any], facts: Mapping[str, Any]) -> I
             "The directory is mounted noexec. Spark loads native libraries from it, so every job with a shuffle would hang.",
             "set spark_tmp_dir to a directory on another file system, for example /var/lib/spark/tmp. The role creates it on all hosts.",
             # Only warn if daemons already run on this host, so that an existing cluster can still be updated.
-            warning=bool(facts.get("daemons")),
+            warning=bool(facts["daemons"]),
         )
 
 
-def _ids(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:
+def _ids(needs: NeedsByHost, measured: ProbesByHost) -> Iterator[Problem]:
     """Find ZooKeeper server ids that differ from the stored id, or that two hosts share."""
     kept = {host: stored_id(result["facts"]["myid"] or "") for host, result in measured.items() if "facts" in result}
     ids: dict[str, int] = {}
     for host, need in needs.items():
-        asked, has = need.get("myid") or 0, kept.get(host)
+        asked, has = need["myid"], kept.get(host)
         if changes_id(asked, has):
             yield Problem(
                 (host,),
@@ -302,10 +306,10 @@ def _ids(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping[
                 f"set zookeeper_myid: {has}, or remove the variable to keep the stored id.",
             )
         final = asked or has
-        if final and need.get("myid_file"):
+        if final and need["myid_file"]:
             ids[host] = final
     for number, hosts in duplicate_ids(ids).items():
-        if not all(needs[host].get("myid") for host in hosts):
+        if not all(needs[host]["myid"] for host in hosts):
             yield Problem(
                 tuple(hosts),
                 "zookeeper_myid",
@@ -315,12 +319,12 @@ def _ids(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping[
             )
 
 
-def _kinds(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:
+def _kinds(needs: NeedsByHost, measured: ProbesByHost) -> Iterator[Problem]:
     """Warn if the running daemon implementation differs from spark_daemons, because the run would replace it."""
     hosts: dict[tuple[str, str], list[str]] = {}
-    for host, result in measured.items():
-        wanted = str(needs.get(host, {}).get("daemons") or "")
-        for kind in sorted(set(result.get("facts", {}).get("daemons", {}).values()) - {wanted}) if wanted else ():
+    for host, facts in measured_facts(measured).items():
+        wanted = needs[host]["daemons"] if needs.get(host) else ""
+        for kind in sorted(set(facts["daemons"].values()) - {wanted}) if wanted else ():
             hosts.setdefault((kind, wanted), []).append(host)
     for (kind, wanted), names in hosts.items():
         yield Problem(

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.rules import listeners
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NetworkRequest
 
 #: The kinds of hosts that connect to a port, each with its inventory groups.
 SOURCES = {
@@ -24,7 +24,7 @@ RANDOM = "32768-60999"
 _SERVICE_SOURCES = {port.variable: port.sources for service in catalogue.SERVICES.values() for port in service.ports}
 
 
-def request(inventory: Inventory, host: str) -> dict[str, Any]:
+def request(inventory: Inventory, host: str) -> NetworkRequest:
     """Return the keys of SOURCES that include a host (``kinds``), and the key for each of its ports and port ranges (``ports``)."""
     get = inventory.values[host].get
     groups = {group for group in catalogue.GROUPS if host in (inventory.ensemble() if group == "zookeeper" else inventory.members(group))}

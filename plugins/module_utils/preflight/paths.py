@@ -4,17 +4,25 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, replace
 from pathlib import PurePosixPath
 from posixpath import normpath
-from typing import Any
+from typing import Any, cast
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import unit_paths
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import RECOVERY_MARKER, Use, below
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import texts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import RecoveryState, StorageFacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import (
+    AccountPaths,
+    NeedsByHost,
+    PathUse,
+    StorageRequest,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories import DISKS, SHARED
 
 #: Matches the variables that name the directories in which a worker creates the directories of its jobs.
@@ -166,10 +174,27 @@ def _account(variables: Mapping[str, Any], service: str) -> tuple[str, str]:
     return ("zookeeper_user", "zookeeper_user") if service == "zookeeper" else ("spark_user", "spark_group")
 
 
-def request(inventory: Inventory, host: str) -> dict[str, Any]:
+def request(inventory: Inventory, host: str) -> StorageRequest:
     """Return what the probe must inspect on a host: the paths of each account, and the recovery directory."""
     variables = {**inventory.values[host], "cluster_python": PYTHON_LINK}
     services = _services(inventory, host)
+    recovery = unit_paths.recovery_directory(variables) if "master" in services else None
+    storage = StorageRequest(
+        accounts=_paths_by_account(variables, services),
+        recovery=recovery.path if recovery else "",
+        forget_mount=str(variables.get("spark_forget_recovery_mount") or "").rstrip("/"),
+    )
+    if "zookeeper" in services and "worker" in services:
+        # ZooKeeper's transaction log and the scratch directories should be on different disks.
+        log = unit_paths.normal(variables.get("zookeeper_data_log_dir") or variables.get("zookeeper_data_dir"))
+        if log.startswith("/"):
+            storage["zookeeper_log"] = log
+            storage["scratch"] = unit_paths.scratch_directories(variables)
+    return storage
+
+
+def _paths_by_account(variables: Mapping[str, Any], services: Sequence[str]) -> list[AccountPaths]:
+    """Return the paths that the account of each service must be able to use."""
     accounts: dict[tuple[str, str], dict[Use, None]] = {}
     for service in services:
         user, group = _account(variables, service)
@@ -179,32 +204,21 @@ def request(inventory: Inventory, host: str) -> dict[str, Any]:
     if "worker" in services and variables.get("spark_separate_users"):  # The user nobody stands for the accounts of the jobs.
         of_jobs = (use for use in unit_paths.uses(variables, "worker") if JOB_DIRECTORIES.search(use.variable))
         accounts["nobody", ""] = dict.fromkeys(replace(use, acls=True) for use in of_jobs)
-    recovery = unit_paths.recovery_directory(variables) if "master" in services else None
-    return {
-        "accounts": [
-            # Omit false flags to keep the request small, because it is stored in every host's variables.
-            {"user": user, "group": group, "uses": [{key: value for key, value in asdict(use).items() if value} for use in used]}
-            for (user, group), used in accounts.items()
-        ],
-        "recovery": recovery.path if recovery else "",
-        "forget_mount": str(variables.get("spark_forget_recovery_mount") or "").rstrip("/"),
-        **(_compared_directories(variables) if "zookeeper" in services and "worker" in services else {}),
-    }
+    return [AccountPaths(user=user, group=group, uses=list(map(_serialize_use, used))) for (user, group), used in accounts.items()]
 
 
-def _compared_directories(variables: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the directory of ZooKeeper's transaction log and the scratch directories, which should be on different disks."""
-    log = unit_paths.normal(variables.get("zookeeper_data_log_dir") or variables.get("zookeeper_data_dir"))
-    return {"zookeeper_log": log, "scratch": unit_paths.scratch_directories(variables)} if log.startswith("/") else {}
+def _serialize_use(use: Use) -> PathUse:
+    # Omit false flags to keep the request small, because it is stored in every host's variables.
+    return cast(PathUse, {key: value for key, value in asdict(use).items() if value})
 
 
-def evaluate(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping[str, Any]]) -> list[Problem]:
+def evaluate(needs: NeedsByHost, measured: ProbesByHost) -> list[Problem]:
     """Return the problems that the probes found."""
     found: list[Problem] = []
-    masters: dict[str, Mapping[str, Any]] = {}
+    masters: dict[str, RecoveryState] = {}
     for host, result in measured.items():
-        asked, facts = needs[host].get("storage") or {}, result["facts"].get("storage") or {}
-        for account in asked.get("accounts", ()) if facts else ():
+        facts = result["facts"]["storage"]
+        for account in needs[host]["storage"]["accounts"]:
             reported = set()
             for use in (Use(**fields) for fields in account["uses"]):
                 # Report each problem once, because one cause, such as a missing mount, usually affects several paths.
@@ -218,11 +232,11 @@ def evaluate(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapp
     return found if any(not problem.warning for problem in found) else [*found, *_not_shared(masters), *_shared_log_disk(needs, measured)]
 
 
-def _shared_log_disk(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:
+def _shared_log_disk(needs: NeedsByHost, measured: ProbesByHost) -> Iterator[Problem]:
     """Yield one warning for all hosts on which ZooKeeper's transaction log shares a disk with a scratch directory."""
     logs: dict[str, str] = {}
     for host, result in measured.items():
-        disks = (result["facts"].get("storage") or {}).get("disks")
+        disks = result["facts"]["storage"].get("disks")
         if not disks:
             continue
         requested = needs[host]["storage"]
@@ -241,7 +255,7 @@ def _shared_log_disk(needs: Mapping[str, Mapping[str, Any]], measured: Mapping[s
         )
 
 
-def _host_problem(use: Use, user: str, facts: Mapping[str, Any]) -> Problem | None:
+def _host_problem(use: Use, user: str, facts: StorageFacts) -> Problem | None:
     """Return the reason why a service cannot use a path on one host."""
     path, denied = facts["paths"][use.path], facts["denied"].get(user, {}).get(use.path)
     mount, warning = path["mount"], False
@@ -281,7 +295,7 @@ def _extra_variable(name: str, value: str) -> str:
     return "-e " + shlex.quote(f"{name}={shlex.quote(value)}")
 
 
-def _not_shared(masters: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:
+def _not_shared(masters: Mapping[str, RecoveryState]) -> Iterator[Problem]:
     """Report masters that see different contents in the recovery directory. The directory is then not shared, and each would lead."""
     hosts: dict[tuple[bool, str], list[str]] = {}
     for host, found in masters.items():

@@ -13,10 +13,12 @@ import stat
 import subprocess
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import RECOVERY_MARKER, RECOVERY_MOUNT_KEY, below
 from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import disks, expected_mounts, location, mounted, system_text
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import PathLocation, RecoveryState, StorageFacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import AccountPaths, StorageRequest
 
 #: The uid and gid of "nobody". Access tests use them for an account that the roles have not created yet.
 NOBODY = 65534
@@ -24,38 +26,55 @@ TIMEOUT_S = 30
 
 
 def probe(
-    request: Mapping[str, Any], etc: Path = Path("/etc"), mountinfo: Path = Path("/proc/self/mountinfo"), sysfs: Path = Path("/sys")
-) -> dict[str, Any]:
+    request: StorageRequest, etc: Path = Path("/etc"), mountinfo: Path = Path("/proc/self/mountinfo"), sysfs: Path = Path("/sys")
+) -> StorageFacts:
     """Return each path's target and file system, the directories that an account cannot use, and the recovery directory's state."""
-    accounts = request.get("accounts", ())
-    real = {use["path"]: os.path.realpath(use["path"]) for account in accounts for use in account["uses"]}
+    if not request:
+        return StorageFacts(paths={}, denied={}, unwritable={})
+    accounts = request["accounts"]
+    uses = [use for account in accounts for use in account["uses"]]
+    real = {use["path"]: os.path.realpath(use["path"]) for use in uses}
     # Accessing PATH/. triggers any automount. This must happen before the mount table is read.
     for target in real.values():
         os.path.exists(f"{target}/.")  # noqa: PTH110 - Path would drop the dot
     mounts = mounted(mountinfo)
     expected = expected_mounts(etc)
-    found: dict[str, Any] = {
-        "paths": {path: location(target, mounts, expected) for path, target in real.items()},
+    found: StorageFacts = {
+        "paths": {path: cast(PathLocation, location(target, mounts, expected)) for path, target in real.items()},
         "denied": {account["user"]: _denied(account, real) for account in accounts},
         "unwritable": {account["user"]: _unwritable(account) for account in accounts},
     }
-    if paths := [use["path"] for account in accounts for use in account["uses"] if use.get("acls")]:
+    if paths := [use["path"] for use in uses if use.get("acls")]:
         found["without_acls"] = [path for path in paths if not _has_acls(Path(real[path]))]
     if request.get("zookeeper_log"):
-        compared = [request["zookeeper_log"], *request["scratch"]]
-        available = [path for path in compared if not found["paths"][path]["unmounted"]]
-        found["disks"] = {path: disks(found["paths"][path]["mount"], mountinfo, sysfs) for path in available}
-    if directory := request.get("recovery"):
-        owner = next(account for account in accounts if any(use["path"] == directory for use in account["uses"]))
+        found["disks"] = _find_disks([request["zookeeper_log"], *request["scratch"]], found["paths"], mountinfo, sysfs)
+    directory = request["recovery"]
+    if directory:
+        owner = _account_using(directory, accounts)
         found["recovery"] = recovery_state(directory, owner["user"], owner["group"])
         # Detect a missing mount of the recovery directory. A manual mount is not in /etc/fstab, so also expect the mount point that
         # the previous deployment recorded in the master's unit file.
         unit = etc / "systemd/system/spark-master.service"
-        recorded = dict.fromkeys(re.findall(rf"(?m)^{RECOVERY_MOUNT_KEY}=(.+)", system_text(unit)), str(unit))
-        recorded.pop(request.get("forget_mount"), None)
-        recovery = location(real[directory], mounts, recorded | expected)
-        found["paths"][directory] = recovery | {"only_recorded": recovery["expected_by"] == str(unit)}
+        recorded = _read_recorded_mounts(unit, request["forget_mount"])
+        recovery = cast(PathLocation, location(real[directory], mounts, recorded | expected))
+        recovery["only_recorded"] = recovery["expected_by"] == str(unit)
+        found["paths"][directory] = recovery
     return found
+
+
+def _find_disks(paths: Sequence[str], locations: Mapping[str, PathLocation], mountinfo: Path, sysfs: Path) -> dict[str, list[str]]:
+    """Return the disks of each path whose file system is mounted."""
+    return {path: disks(locations[path]["mount"], mountinfo, sysfs) for path in paths if not locations[path]["unmounted"]}
+
+
+def _account_using(path: str, accounts: Sequence[AccountPaths]) -> AccountPaths:
+    return next(account for account in accounts if any(use["path"] == path for use in account["uses"]))
+
+
+def _read_recorded_mounts(unit: Path, ignored: str) -> dict[str, str]:
+    """Return the mount points that a unit file records, in the form of `expected_mounts`."""
+    points = re.findall(rf"(?m)^{RECOVERY_MOUNT_KEY}=(.+)", system_text(unit))
+    return {point: str(unit) for point in points if point != ignored}
 
 
 def run_as(user: str, group: str, command: Sequence[str], stand_in: int = NOBODY) -> subprocess.CompletedProcess[str]:
@@ -78,7 +97,7 @@ def run_as(user: str, group: str, command: Sequence[str], stand_in: int = NOBODY
         return subprocess.CompletedProcess(command, 1, "", f"the file system did not respond within {TIMEOUT_S} s")
 
 
-def recovery_state(directory: str, user: str, group: str) -> dict[str, Any]:
+def recovery_state(directory: str, user: str, group: str) -> RecoveryState:
     """Return whether a recovery directory has the marker file, and the id of the sparkd cluster in it."""
     owner = _owner(directory)  # A new master must be able to inspect the directory before its account exists.
     # Listing the directory makes an NFS client discard its cached lookups.
@@ -106,7 +125,7 @@ def _owner(path: str) -> int:
         return NOBODY
 
 
-def _can_enter(account: Mapping[str, Any], directory: str) -> bool:
+def _can_enter(account: AccountPaths, directory: str) -> bool:
     # The service account may not exist yet, so choose a substitute uid for the test. On a shared file system, an owner without a local
     # account is probably the service account of another host, so use the owner's uid. If the owner is a local user, use "nobody".
     stand_in = _owner(directory)
@@ -125,7 +144,7 @@ def _closed_directories(path: str) -> Iterator[str]:
                 yield os.path.realpath(directory)
 
 
-def _denied(account: Mapping[str, Any], real: Mapping[str, str]) -> dict[str, str]:
+def _denied(account: AccountPaths, real: Mapping[str, str]) -> dict[str, str]:
     """Map each path to the first directory on it that the account cannot enter.
 
     Directories that the roles manage are skipped, because the roles correct their permissions.
@@ -140,7 +159,7 @@ def _denied(account: Mapping[str, Any], real: Mapping[str, str]) -> dict[str, st
     return {path: first for path, directories in closed.items() if (first := next(filter(denied.__contains__, directories), ""))}
 
 
-def _unwritable(account: Mapping[str, Any]) -> list[str]:
+def _unwritable(account: AccountPaths) -> list[str]:
     managed = {use["path"] for use in account["uses"] if use.get("managed")}
     paths = [use["path"] for use in account["uses"] if use.get("must_exist") and use["path"] not in managed]
     return [path for path in paths if run_as(account["user"], account["group"], ["test", "-w", path]).returncode]

@@ -9,6 +9,8 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, PortRangesRequest
 
 VARIABLES = ("spark_driver_port", "spark_block_manager_port", "spark_app_ui_port", "spark_port_range")
 
@@ -49,7 +51,7 @@ def _host_problems(variables: Mapping[str, Any], others: Sequence[tuple[int, str
                 yield Problem((), variable, str(ports.start), f"The range {_text(ports)} contains {other} ({port}).", fix)
 
 
-def request(inventory: Inventory, host: str) -> dict[str, Any]:
+def request(inventory: Inventory, host: str) -> PortRangesRequest:
     """Return a host's input for ``evaluate``. It is empty for an open cluster."""
     if not (variables := _variables(inventory, host)):
         return {}
@@ -60,9 +62,9 @@ def request(inventory: Inventory, host: str) -> dict[str, Any]:
     }
 
 
-def evaluate(needs: Mapping[str, Mapping[str, Any]], facts: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:
+def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Reject ranges that are too small for the largest worker. By default, a worker offers all cores of its host."""
-    workers = {host: need for host in facts if (need := needs[host].get("port_ranges")) and need["worker"]}
+    workers = {host: need for host in facts if (need := needs[host]["port_ranges"]) and need["worker"]}
     cores = {host: need["cores"] or facts[host]["cores"] for host, need in workers.items()}
     if largest := max(cores, key=cores.__getitem__, default=None):
         variables = workers[largest]["variables"]

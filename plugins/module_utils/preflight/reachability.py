@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping, Sequence
-from typing import Any
+from collections.abc import Collection, Sequence
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import NON_WORKER_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
 
 VARIABLE = "preflight_max_unreachable_workers"
 INVALID_LIMIT = (
@@ -39,7 +39,7 @@ def allowed_count(limit: object, workers: int) -> int | None:
     return max(1, int(workers * percent / 100)) if percent else 0
 
 
-def dropped_workers(probes: Mapping[str, Mapping[str, Any]]) -> list[str]:
+def dropped_workers(probes: ProbesByHost) -> list[str]:
     """Return the worker-only hosts that were excluded from the run because the preflight probe could not connect to them."""
     return [host for host, probe in probes.items() if probe.get("dropped")]
 

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from typing import cast
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import runtimes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
@@ -22,32 +21,23 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths as preflight_paths
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.rules import listeners
-
-#: Requirements that the module preflight_host takes unchanged.
-_PASSED_THROUGH = (
-    "foreign",
-    "storage",
-    "paths",
-    "myid_file",
-    "java_home",
-    "sparkd_python",
-    "units",
-    "tmp_dir",
-    "spark_root",
-    "spark_home",
-    "master_page",
-    "security",
-    "launcher",
-    "accounts",
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import (
+    ClusterPlan,
+    LayoutRequest,
+    ProbeArguments,
+    Profile,
+    RequiredPort,
+    Requirements,
+    RuntimesRequest,
 )
 
 
-def plan(inventory: Inventory) -> dict[str, Any]:
+def plan(inventory: Inventory) -> ClusterPlan:
     """Return the requirements of all cluster hosts in a compact form, which ``requirements_of`` expands.
 
     Hosts with equal requirements share one entry of ``profiles``, and the names that hosts must resolve are listed once.
     """
-    profiles: list[dict[str, Any]] = []
+    profiles: list[Profile] = []
     indexes: dict[str, int] = {}
     hosts = {}
     for host in inventory.cluster_hosts():
@@ -62,86 +52,183 @@ def plan(inventory: Inventory) -> dict[str, Any]:
     return {"profiles": profiles, "hosts": hosts, "names": names}
 
 
-def requirements_of(planned: Mapping[str, Any], host: str) -> dict[str, Any]:
-    """Return one host's requirements from the result of ``plan``. A host outside the cluster has none."""
+def requirements_of(planned: ClusterPlan, host: str) -> Requirements:
+    """Return one host's requirements from the result of ``plan``. The result is empty for a host outside the cluster."""
     if host not in planned["hosts"]:
-        return {}
+        return cast(Requirements, {})
     profile = planned["profiles"][planned["hosts"][host]]
-    return {**profile, "names": planned["names"] if profile.get("resolves_names") else {}}
+    return {**profile, "names": planned["names"] if profile["resolves_names"] else {}}
 
 
-def probe_arguments(required: Mapping[str, Any]) -> dict[str, Any]:
+def probe_arguments(required: Requirements) -> ProbeArguments:
     """Return the arguments of the module preflight_host that measure a host's requirements."""
-    return {
-        **{name: required[name] for name in _PASSED_THROUGH if name in required},
-        "ports": [entry["port"] for entry in required.get("ports", ())],
-        "names": list(required.get("names", ())),
-        "programs": list(required.get("programs", ())),
-    }
+    if not required:
+        return ProbeArguments(ports=[], names=[], programs=[])
+    return ProbeArguments(
+        foreign=required["foreign"],
+        storage=required["storage"],
+        paths=required["paths"],
+        myid_file=required["myid_file"],
+        java_home=required["java_home"],
+        sparkd_python=required["sparkd_python"],
+        units=required["units"],
+        tmp_dir=required["tmp_dir"],
+        spark_root=required["spark_root"],
+        spark_home=required["spark_home"],
+        master_page=required["master_page"],
+        security=required["security"],
+        launcher=required["launcher"],
+        accounts=required["accounts"],
+        ports=[entry["port"] for entry in required["ports"]],
+        names=list(required["names"]),
+        programs=list(required["programs"]),
+    )
 
 
-def _profile(inventory: Inventory, host: str) -> dict[str, Any]:
-    get = inventory.values[host].get
-    spark = host in inventory.spark_hosts()
-    ensemble = host in inventory.ensemble()
-    master = host in inventory.members("spark_masters")
-    sparkd = spark and get("spark_daemons") == "sparkd"
-    paths = [get(name) for name in ("spark_install_root", "spark_state_dir", "spark_log_dir") if spark]
-    paths += [get("sparkd_install_root")] if sparkd else []
-    paths += [get(name) for name in ("zookeeper_install_root", "zookeeper_data_dir", "zookeeper_data_log_dir") if ensemble]
-    python = str(get("spark_python") or "")
-    if python.startswith("."):
-        python = ""  # A relative path refers to a Python that each application ships in an archive. It cannot be checked on the host.
-    roots = [*(["spark_install_root"] if spark else []), *(["sparkd_install_root"] if sparkd else [])]
-    labelled = {name: str(get(name)) for name in roots if get(name)}
-    labelled |= {"java_home": f"{get('java_home')}/bin/java"} if get("java_home") else {}
-    labelled |= {"spark_user_home": f"{get('spark_user_home')}/.ssh"} if spark and get("spark_user_home") else {}
-    debian_sources = {**({"scala_source": "distribution"} if spark else {}), **({"zookeeper_source": "package"} if ensemble else {})}
+class _Host:
+    """A host's variables, and the software that the inventory assigns to the host."""
+
+    def __init__(self, inventory: Inventory, name: str) -> None:
+        self.name = name
+        self.get = inventory.values[name].get
+        self.has_spark = name in inventory.spark_hosts()
+        self.has_sparkd = self.has_spark and self.get("spark_daemons") == "sparkd"
+        self.has_zookeeper = name in inventory.ensemble()
+        self.is_master = name in inventory.members("spark_masters")
+        self.is_history = name in inventory.members("spark_history")
+
+    def text(self, variable: str) -> str:
+        """Return a variable as text, which is empty if the variable is not set."""
+        return str(self.get(variable) or "")
+
+    def spark_text(self, variable: str) -> str:
+        """Return a variable as text, which is empty on a host without Spark."""
+        return self.text(variable) if self.has_spark else ""
+
+
+def _profile(inventory: Inventory, name: str) -> Profile:
+    """Return a host's requirements. They are stored in a task's result, so they must not contain secrets."""
+    host = _Host(inventory, name)
+    is_migrating = bool(host.get("migrate_to"))
+    return Profile(
+        runtimes=cast(RuntimesRequest, runtimes.request(host.get, inventory.lines)),
+        spark_python=_spark_python(host),
+        labelled=_selinux_paths(host),
+        debian_sources=_debian_sources(host),
+        external=_external_ensemble(host),
+        sessions=_lists_sessions(host),
+        sparkd_python=host.text("sparkd_python") if host.has_sparkd else "",
+        ports=[RequiredPort(port=port, variable=variable, what=what) for port, variable, what, _ in listeners(inventory, name)],
+        paths=_paths_needing_space(host),
+        resolves_names=not as_bool(host.get("names_manage_etc_hosts", True)),
+        spark_version=host.spark_text("spark_version"),
+        # Preflight warns if this value differs from the running daemon implementation, which migrate.yml changes on purpose.
+        daemons="" if is_migrating else host.spark_text("spark_daemons"),
+        migrating=is_migrating,
+        programs=_required_programs(host),
+        tmp_dir=_java_tmp_dir(host),
+        master_page=_master_web_endpoint(host),
+        accept_application_loss=bool(as_bool(host.get("accept_application_loss", False))),
+        spark_root=host.spark_text("spark_install_root"),
+        spark_home=host.spark_text("spark_home"),
+        units=["spark-master.service", "spark-worker.service"] if host.has_spark else [],
+        extra_versions=_extra_versions(host),
+        connect=name in inventory.members("spark_connect"),
+        s3_event_logs=connectors.unsupported(inventory, name, "spark_history_dir") if host.is_history else "",
+        accounts=accounts.request(inventory, name),
+        shared_directories=accounts.shared_directories(inventory, name),
+        foreign=foreign.request(inventory, name),
+        security=security_switch.request(inventory, name),
+        launcher=launcher.request(inventory, name),
+        port_ranges=port_ranges.request(inventory, name),
+        layout=LayoutRequest(master=host.is_master, conf_dir=str(host.get("spark_conf_dir"))),
+        network=network_ports.request(inventory, name),
+        sizes=preflight_defaults.request(inventory, name),
+        auto_size=auto_size.request(inventory, name),
+        storage=preflight_paths.request(inventory, name),
+        java_home=host.text("java_home"),
+        java_version=as_int(host.get("java_version")) or 0,
+        myid=(as_int(host.get("zookeeper_myid")) or 0) if host.has_zookeeper else 0,
+        myid_file=_myid_file(host),
+    )
+
+
+def _spark_python(host: _Host) -> str:
+    python = host.spark_text("spark_python")
+    # A relative path refers to a Python that each application ships in an archive. It cannot be checked on the host.
+    return "" if python.startswith(".") else python
+
+
+def _required_programs(host: _Host) -> dict[str, str]:
+    python = _spark_python(host)
+    return {} if python in ("", PYTHON_LINK) else {python: "spark_python"}
+
+
+def _selinux_paths(host: _Host) -> dict[str, str]:
+    """Return the paths that SELinux must let systemd and sshd use, by variable."""
+    candidates = (
+        ("spark_install_root", "", host.has_spark),
+        ("sparkd_install_root", "", host.has_sparkd),
+        ("java_home", "/bin/java", True),
+        ("spark_user_home", "/.ssh", host.has_spark),
+    )
+    return {variable: host.text(variable) + suffix for variable, suffix, applies in candidates if applies and host.get(variable)}
+
+
+def _debian_sources(host: _Host) -> dict[str, str]:
+    """Return the settings that need the packages of Debian or Ubuntu."""
+    sources = {}
+    if host.has_spark and host.get("scala_source") == "distribution":
+        sources["scala_source"] = "distribution"
+    if host.has_zookeeper and host.get("zookeeper_source") == "package":
+        sources["zookeeper_source"] = "package"
+    return sources
+
+
+def _external_ensemble(host: _Host) -> str:
+    """Return the connection string of the external ensemble that this host must probe, or an empty string."""
+    if not host.is_master or host.get("spark_recovery_mode") != "ZOOKEEPER":
+        return ""
     # A new master has no client certificate yet, so the role certificates checks an external ensemble that uses TLS.
-    probes_ensemble = master and get("spark_recovery_mode") == "ZOOKEEPER" and not as_bool(get("zookeeper_tls", False))
-    return {
-        "runtimes": runtimes.request(get, inventory.lines),
-        "spark_python": python if spark else "",
-        # SELinux must let systemd and sshd use these paths.
-        "labelled": labelled,
-        "debian_sources": {name: value for name, value in debian_sources.items() if get(name) == value},
-        "external": ",".join(map(str, get("zookeeper_external") or [])) if probes_ensemble else "",
-        # Whether ZooKeeper must allow the command "cons". Only the latchkeeper (the failover helper of an Apache master) uses it.
-        "sessions": get("spark_daemons") != "sparkd" and as_bool(get("spark_master_fencing", True)),
-        "sparkd_python": str(get("sparkd_python") or "") if sparkd else "",
-        "ports": [{"port": port, "variable": variable, "what": what} for port, variable, what, _ in listeners(inventory, host)],
-        "paths": sorted({str(path) for path in paths if path}),
-        "resolves_names": not as_bool(get("names_manage_etc_hosts", True)),
-        "spark_version": str(get("spark_version", "")) if spark else "",
-        # Preflight warns if this value differs from the running daemon implementation. It is empty during migrate.yml, which changes
-        # the implementation on purpose.
-        "daemons": str(get("spark_daemons") or "") if spark and not get("migrate_to") else "",
-        "migrating": bool(get("migrate_to")),
-        # Each program maps to the variable that names it.
-        "programs": {python: "spark_python"} if spark and python not in ("", PYTHON_LINK) else {},
-        # Skip the check of the temporary directory if spark_defaults sets java.io.tmpdir, because the JVM then uses another directory.
-        "tmp_dir": str(get("spark_tmp_dir") or "/tmp") if spark and "java.io.tmpdir" not in str(get("spark_defaults")) else "",  # noqa: S108
-        "master_page": f"{get('cluster_address') or host}:{get('spark_master_webui_port')}" if master else "",
-        "accept_application_loss": bool(as_bool(get("accept_application_loss", False))),
-        "spark_root": str(get("spark_install_root") or "") if spark else "",
-        "spark_home": str(get("spark_home") or "") if spark else "",
-        "units": ["spark-master.service", "spark-worker.service"] if spark else [],
-        "extra_versions": [str(version) for version in get("spark_extra_versions") or []] if spark else [],
-        "connect": host in inventory.members("spark_connect"),
-        "s3_event_logs": connectors.unsupported(inventory, host, "spark_history_dir") if host in inventory.members("spark_history") else "",
-        "accounts": accounts.request(inventory, host),
-        "shared_directories": accounts.shared_directories(inventory, host),
-        "foreign": foreign.request(inventory, host),
-        "security": security_switch.request(inventory, host),
-        "launcher": launcher.request(inventory, host),
-        "port_ranges": port_ranges.request(inventory, host),
-        "layout": {"master": master, "conf_dir": str(get("spark_conf_dir"))},
-        "network": network_ports.request(inventory, host),
-        "sizes": preflight_defaults.request(inventory, host),
-        "auto_size": auto_size.request(inventory, host),
-        "storage": preflight_paths.request(inventory, host),
-        "java_home": str(get("java_home") or ""),
-        "java_version": as_int(get("java_version")) or 0,
-        "myid": as_int(get("zookeeper_myid")) or 0 if ensemble else 0,
-        "myid_file": f"{get('zookeeper_data_dir')}/myid" if ensemble and get("zookeeper_data_dir") else "",
-    }
+    if as_bool(host.get("zookeeper_tls", False)):
+        return ""
+    return ",".join(map(str, host.get("zookeeper_external") or []))
+
+
+def _lists_sessions(host: _Host) -> bool:
+    """Return whether ZooKeeper must allow the command "cons". Only the latchkeeper of an Apache master uses it."""
+    return host.get("spark_daemons") != "sparkd" and bool(as_bool(host.get("spark_master_fencing", True)))
+
+
+def _paths_needing_space(host: _Host) -> list[str]:
+    variables = []
+    if host.has_spark:
+        variables += ["spark_install_root", "spark_state_dir", "spark_log_dir"]
+    if host.has_sparkd:
+        variables += ["sparkd_install_root"]
+    if host.has_zookeeper:
+        variables += ["zookeeper_install_root", "zookeeper_data_dir", "zookeeper_data_log_dir"]
+    return sorted({host.text(variable) for variable in variables if host.get(variable)})
+
+
+def _java_tmp_dir(host: _Host) -> str:
+    # If spark_defaults sets java.io.tmpdir, the JVM uses another directory.
+    if not host.has_spark or "java.io.tmpdir" in host.text("spark_defaults"):
+        return ""
+    return host.text("spark_tmp_dir") or "/tmp"  # noqa: S108
+
+
+def _master_web_endpoint(host: _Host) -> str:
+    address = host.text("cluster_address") or host.name
+    return f"{address}:{host.get('spark_master_webui_port')}" if host.is_master else ""
+
+
+def _extra_versions(host: _Host) -> list[str]:
+    if not host.has_spark:
+        return []
+    return [str(version) for version in host.get("spark_extra_versions") or []]
+
+
+def _myid_file(host: _Host) -> str:
+    directory = host.text("zookeeper_data_dir")
+    return f"{directory}/myid" if host.has_zookeeper and directory else ""

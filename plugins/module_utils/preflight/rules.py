@@ -76,7 +76,7 @@ _CHROOT = re.compile(r"^(/[^/\s,]+)+$")
 
 
 def check(inventory: Inventory) -> list[Problem]:
-    """Return all problems of an inventory, with warnings last."""
+    """Return all problems of an inventory, with warnings last. Add a new inventory check to this list."""
     insecure = security_settings.check(inventory)
     reported = {problem.variable for problem in insecure if not problem.warning}
     found = [

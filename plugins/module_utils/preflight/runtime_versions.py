@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import runtimes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, Requirements
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult, ProbesByHost
 
-#: Each host's requirements, or each host's result of preflight_host.
-ByHost = Mapping[str, Mapping[str, Any]]
 #: Each runtime, and the variable that the warning about mixed versions names.
 RUNTIMES = {"python": "spark_python", "java": "java_version"}
 
@@ -44,7 +43,7 @@ def select(hosts: Mapping[str, Candidates]) -> dict[str, str]:
     return {host: min(candidates.versions, key=rank) for host, candidates in hosts.items()}
 
 
-def adjustments(needs: ByHost, probes: ByHost) -> dict[str, dict[str, str]]:
+def adjustments(needs: NeedsByHost, probes: ProbesByHost) -> dict[str, dict[str, str]]:
     """Return for "python" and "java" the version of each new host that would get another version on its own."""
     adjusted = {}
     for kind in RUNTIMES:
@@ -53,7 +52,7 @@ def adjustments(needs: ByHost, probes: ByHost) -> dict[str, dict[str, str]]:
     return adjusted
 
 
-def evaluate(needs: ByHost, probes: ByHost) -> Iterator[Problem]:
+def evaluate(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
     """Warn about each runtime whose version will differ between the hosts."""
     for kind, variable in RUNTIMES.items():
         selected = select(_candidates_by_host(kind, needs, probes))
@@ -70,7 +69,7 @@ def evaluate(needs: ByHost, probes: ByHost) -> Iterator[Problem]:
             yield Problem(tuple(selected), variable, "mixed", problem, fix, warning=True)
 
 
-def _candidates_by_host(kind: str, needs: ByHost, probes: ByHost) -> dict[str, Candidates]:
+def _candidates_by_host(kind: str, needs: NeedsByHost, probes: ProbesByHost) -> dict[str, Candidates]:
     """Return the candidates of the Spark hosts whose version is known."""
     hosts = {}
     for host, probe in probes.items():
@@ -79,7 +78,7 @@ def _candidates_by_host(kind: str, needs: ByHost, probes: ByHost) -> dict[str, C
     return {host: candidates for host, candidates in hosts.items() if candidates.default}
 
 
-def _candidates(kind: str, need: Mapping[str, Any], probe: Mapping[str, Any]) -> Candidates:
+def _candidates(kind: str, need: Requirements, probe: HostResult) -> Candidates:
     survey = probe["survey"]
     facts = probe.get("facts")  # A host without Python has no facts.
     if kind == "python" and need["spark_python"] != PYTHON_LINK:
@@ -94,8 +93,10 @@ def _candidates(kind: str, need: Mapping[str, Any], probe: Mapping[str, Any]) ->
 
     default = runtimes.planned_version(kind, survey, plan())
     # The first releases created no links.
-    is_deployed = survey[f"{kind}_link"] or (facts and facts["layout"]["has_spark"])
+    link = survey["python_link"] if kind == "python" else survey["java_link"]
+    is_deployed = link or (facts and facts["layout"]["has_spark"])
     if is_deployed and plan().found:
         return Candidates(default)
-    available = [version for version in need["runtimes"][kind] if runtimes.planned_version(kind, survey, plan(version)) == version]
+    allowed = need["runtimes"]["python"] if kind == "python" else need["runtimes"]["java"]
+    available = [version for version in allowed if runtimes.planned_version(kind, survey, plan(version)) == version]
     return Candidates(default, frozenset(available))

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import web_logins
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.lines import VERSION
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import ANY_QUEUE, folded
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.values import DEFAULT_QUEUE
 
@@ -237,11 +238,11 @@ def _host_name(value: object) -> str:
     return re.sub(r"^\w+://(\[.*?\]|[^/:]*).*", r"\1", str(value)).strip("[]").rstrip(".").lower()
 
 
-def evaluate(needs: Mapping[str, Mapping[str, Any]], facts: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:
+def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Find masters on which spark_master_uid belongs to another account, or on which spark_master_user has another id."""
     for host, found in facts.items():
-        wanted = needs[host].get("security", {}).get("account")
-        for kind, entries in found.get("security", {}).get("accounts", {}).items() if wanted else ():
+        wanted = needs[host]["security"]["account"]
+        for kind, entries in found["security"]["accounts"].items() if wanted else ():
             for name, number in entries.items():
                 if (name == wanted["name"]) != (number == wanted["id"]):
                     fix = "to an id that is free on all masters" if number == wanted["id"] else f"to {number}, or delete that {kind}"

@@ -8,11 +8,13 @@ import hashlib
 import json
 import pwd
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import InstalledCertificate, SecurityFacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import SecurityRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security_probe import SWITCH_MARKER, certificates
 
 MARKER = SWITCH_MARKER
@@ -28,7 +30,7 @@ def fingerprint(secret: str) -> str:
     return hashlib.sha256(f"spark-ha switch {secret}".encode()).hexdigest() if secret else ""
 
 
-def probe(request: Mapping[str, Any], root: Path = Path("/")) -> dict[str, Any]:
+def probe(request: SecurityRequest, root: Path = Path("/")) -> SecurityFacts:
     """Return the deployed settings. ``request`` names the files ``defaults_file``, ``zoo_cfg`` and ``place_files``.
 
     ``zookeeper_tls`` is None on a host without a ZooKeeper server. ``secret``, ``cipher`` and ``store`` are empty if they are unknown.
@@ -48,7 +50,7 @@ def probe(request: Mapping[str, Any], root: Path = Path("/")) -> dict[str, Any]:
         "services": [name for name in ("master", "worker") if exists(f"{UNIT_DIRECTORY}/spark-{name}.service")],
         "secure": exists(WEB_CA),
         "users": "spark.sparkd.separateUsers=true" in read(f"{conf_dir}/spark-env.sh"),
-        "certificates": certificates(root),
+        "certificates": cast(list[InstalledCertificate], certificates(root)),
         "user_files": exists(f"{conf_dir}/users"),
         "unfinished": exists(MARKER),
         "separating": "separate users" in read(MARKER),

@@ -5,19 +5,17 @@ Such a run is called a switch. Daemons with different settings cannot communicat
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import property_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import applications
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost, SecurityFacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, SecurityRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.security_probe import fingerprint
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
-
-#: Host -> its requirements from the inventory, or its measurements.
-ByHost = Mapping[str, Mapping[str, Any]]
 
 SECURE_PLACE_FILE = "/var/lib/spark-master/sparkd-place.json"
 
@@ -46,7 +44,7 @@ class Run:
     accepted: bool = False
 
 
-def request(inventory: Inventory, host: str) -> dict[str, Any]:
+def request(inventory: Inventory, host: str) -> SecurityRequest:
     """Return the security settings that the inventory requires on a host, and the files that contain the deployed settings."""
     get = inventory.values[host].get
     master = host in inventory.members("spark_masters")
@@ -55,7 +53,7 @@ def request(inventory: Inventory, host: str) -> dict[str, Any]:
         "secure": secure,
         "unset": [name for name in security.PROTECTIONS if name not in inventory.given[host]],
         "users": secure and bool(as_bool(get("spark_separate_users", False))),
-        "account": {"name": str(get("spark_master_user")), "id": as_int(get("spark_master_uid"))} if secure and master else {},
+        "account": {"name": str(get("spark_master_user")), "id": as_int(get("spark_master_uid")) or 0} if secure and master else {},
         "zookeeper_tls": bool(as_bool(get("zookeeper_tls", False))),
         "secret": fingerprint(property_line(get("spark_auth_secret") or "")),
         "rotate": "spark" in (as_list(get("sparkd_rotate")) or ()),
@@ -81,13 +79,14 @@ def _store(inventory: Inventory, host: str) -> str:
     return f"{mode} {get('spark_recovery_directory')}" if mode == "FILESYSTEM" and fixed else mode
 
 
-def forgotten(needs: ByHost, facts: ByHost) -> list[Problem]:
+def forgotten(needs: NeedsByHost, facts: FactsByHost) -> list[Problem]:
     """Return a problem for each unset variable whose default would turn off a protection of the deployed hosts."""
     hosts: dict[str, list[str]] = {}
     for host, found in facts.items():
-        if (state := found.get("security")) and needs.get(host):
+        if (state := found["security"]) and needs.get(host):
             wanted = needs[host]["security"]
-            deployed = [name for name, key in zip(security.PROTECTIONS, ("secure", "users", "zookeeper_tls"), strict=True) if state[key]]
+            enabled = (state["secure"], state["users"], state["zookeeper_tls"])
+            deployed = [name for name, is_on in zip(security.PROTECTIONS, enabled, strict=True) if is_on]
             # The certificates also cover an external ensemble, and configuration directories whose variables are missing too.
             deployed += security.protections(state["certificates"])
             if name := security.forgotten(deployed, wanted["unset"], wanted["secure"]):
@@ -96,9 +95,9 @@ def forgotten(needs: ByHost, facts: ByHost) -> list[Problem]:
     return [Problem(tuple(names), name, "not set", problem, f"{security.SET_EXPLICITLY.format(name)}.") for name, names in hosts.items()]
 
 
-def find(needs: ByHost, facts: ByHost) -> Switch | None:
+def find(needs: NeedsByHost, facts: FactsByHost) -> Switch | None:
     """Return the switch that the inventory requires, or None if the services can restart one at a time."""
-    deployed = {host: found["security"] for host, found in facts.items() if found.get("security") and needs.get(host)}
+    deployed = {host: found["security"] for host, found in facts.items() if found["security"] and needs.get(host)}
     # The masters determine the cluster's settings. A worker that missed a switch only needs a restart.
     masters = [host for host, state in deployed.items() if "master" in state["services"]]
     deciding = masters or [host for host, state in deployed.items() if state["services"]]
@@ -118,26 +117,26 @@ def find(needs: ByHost, facts: ByHost) -> Switch | None:
     return None
 
 
-def replaces_ssh_keys(switch: Switch | None, needs: ByHost) -> bool:
+def replaces_ssh_keys(switch: Switch | None, needs: NeedsByHost) -> bool:
     """Return whether a switch may turn separate users on. Until then, jobs could read the ssh keys of spark_user."""
-    wanted = any(need.get("security", {}).get("users") for need in needs.values() if need)
+    wanted = any(need["security"]["users"] for need in needs.values() if need)
     return wanted and switch is not None and switch.variable in ("cluster_secure", "spark_separate_users")
 
 
-def turns_users_on(needs: ByHost, facts: ByHost) -> bool:
+def turns_users_on(needs: NeedsByHost, facts: FactsByHost) -> bool:
     """Return whether the run turns separate users on, or finishes a switch that did. Until then, jobs could read the hosts' TLS keys."""
-    states = [found["security"] for host, found in facts.items() if found.get("security") and needs.get(host)]
+    states = [found["security"] for host, found in facts.items() if found["security"] and needs.get(host)]
     deciding = [state for state in states if "master" in state["services"]] or [state for state in states if state["services"]]
-    return replaces_ssh_keys(find(needs, facts), needs) and any(state.get("separating") or not state.get("users") for state in deciding)
+    return replaces_ssh_keys(find(needs, facts), needs) and any(state["separating"] or not state["users"] for state in deciding)
 
 
-def _change(wanted: Mapping[str, Any], deployed: Mapping[str, Any]) -> tuple[str, str, str] | None:
+def _change(wanted: SecurityRequest, deployed: SecurityFacts) -> tuple[str, str, str] | None:
     """Return the variable, the value and the description of the first setting that differs on a host."""
     if wanted["secure"] != deployed["secure"]:
         return "cluster_secure", str(wanted["secure"]).lower(), f"Turning security {'on' if wanted['secure'] else 'off'}"
     if not wanted["secure"]:
         return None
-    if (users := bool(wanted.get("users"))) != bool(deployed.get("users")):
+    if (users := bool(wanted["users"])) != bool(deployed["users"]):
         return "spark_separate_users", str(users).lower(), f"Turning separate users {'on' if users else 'off'}"
     if wanted["rotate"]:
         return "sparkd_rotate", "spark", "Replacing Spark's secret"
@@ -148,7 +147,7 @@ def _change(wanted: Mapping[str, Any], deployed: Mapping[str, Any]) -> tuple[str
     return None
 
 
-def check(switch: Switch, needs: ByHost, facts: ByHost, run: Run) -> list[Problem]:
+def check(switch: Switch, needs: NeedsByHost, facts: FactsByHost, run: Run) -> list[Problem]:
     """Return the reasons why the switch must not start. A loss of applications that the user accepts is a warning."""
     if run.absent or run.tagged:
         cause = f"{name_list(run.absent)} {'is' if len(run.absent) == 1 else 'are'} not in this run" if run.absent else "tags are selected"
@@ -158,27 +157,28 @@ def check(switch: Switch, needs: ByHost, facts: ByHost, run: Run) -> list[Proble
     return [*_combined(switch, needs, facts), *_running_work(switch, facts, run.accepted), *_left_over(needs, facts)]
 
 
-def _left_over(needs: ByHost, facts: ByHost) -> Iterator[Problem]:
+def _left_over(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Warn about a CA that turning separate users on does not replace, and about drivers that cannot start afterwards."""
     wanted = {host: needs[host]["security"] for host in facts if needs.get(host)} if turns_users_on(needs, facts) else {}
-    if hosts := tuple(host for host, one in wanted.items() if one.get("own_ca") and facts[host].get("security", {}).get("secure")):
+    if hosts := tuple(host for host, one in wanted.items() if one["own_ca"] and facts[host]["security"]["secure"]):
         problem = "Earlier jobs could read the hosts' TLS keys, whose certificates stay valid as long as their CA is in use."
         yield Problem(hosts, "certificates_web_ca", NOT_SHOWN, problem, "supply a new CA, unless this one is new.", warning=True)
-    work = {item for found in facts.values() for item, owner in (found.get("master") or {}).get("owners", {}).items() if not owner}
+    masters = [found["master"] for found in facts.values() if found["master"]]
+    work = {item for master in masters for item, owner in master["owners"].items() if not owner}
     drivers = sorted(item for item in work if item.startswith("driver"))
-    if drivers and (hosts := tuple(host for host, one in wanted.items() if not one.get("shared", True))):
+    if drivers and (hosts := tuple(host for host, one in wanted.items() if not one["shared"])):
         problem = f"The drivers {applications.names(drivers)} have no owner, and cannot start without the user shared."
         yield Problem(hosts, "spark_shared_secret_enabled", "false", problem, "set it to true until they have finished.", warning=True)
 
 
-def _combined(switch: Switch, needs: ByHost, facts: ByHost) -> Iterator[Problem]:
+def _combined(switch: Switch, needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     """Reject a switch that also changes the daemon implementation or the state store. Their checks need the running masters."""
     changes: dict[tuple[str, str], list[str]] = {}
     for host, found in facts.items():
-        if not (needs.get(host) and found.get("security")):
+        if not (needs.get(host) and found["security"]):
             continue
         wanted, store = needs[host]["security"], found["security"]["store"]
-        if set(found.get("daemons", {}).values()) - {wanted["daemons"]}:
+        if set(found["daemons"].values()) - {wanted["daemons"]}:
             fix = "make one change per run, and run playbooks/migrate.yml while the cluster is open."
             changes.setdefault((f"the daemon implementation to {wanted['daemons']}", fix), []).append(host)
         elif not switch.resumed and store and wanted["store"] not in ("", store, store.partition(" ")[0]):
@@ -189,13 +189,13 @@ def _combined(switch: Switch, needs: ByHost, facts: ByHost) -> Iterator[Problem]
         yield Problem(tuple(hosts), switch.variable, switch.value, f"{switch.action} cannot be combined with changing {change}.", fix)
 
 
-def _running_work(switch: Switch, facts: ByHost, accepted: bool) -> Iterator[Problem]:
+def _running_work(switch: Switch, facts: FactsByHost, accepted: bool) -> Iterator[Problem]:
     """Name the applications and drivers that stopping the workers would kill, or report that they are unknown."""
-    leaders = [found["master"] for found in facts.values() if (found.get("master") or {}).get("status") == "ALIVE"]
-    drivers = [driver for leader in leaders for driver in leader.get("running_drivers", ())]
+    leaders = applications.find_leaders(facts)
+    drivers = [driver for leader in leaders for driver in leader["running_drivers"]]
     kinds = (("applications", applications.applications(facts)), ("drivers", drivers))
     lost = " and ".join(f"the {kind} {applications.names(items)}" for kind, items in kinds if items)
-    workers = tuple(host for host, found in facts.items() if "spark-worker.service" in found.get("daemons", {}))
+    workers = tuple(host for host, found in facts.items() if "spark-worker.service" in found["daemons"])
     # Only the leader lists drivers without executors. An interrupted switch has already stopped the masters, so it has no leader.
     if workers and not leaders and not switch.resumed:
         known = f" It includes {lost}." if lost else ""

@@ -6,13 +6,22 @@ import re
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import platforms, runtimes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import survey as surveys
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.runtimes import version_tuple
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK, Survey
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import StorageFacts, SystemSurvey
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import (
+    AccountPaths,
+    NeedsByHost,
+    PathUse,
+    Requirements,
+    RuntimesRequest,
+    StorageRequest,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
 
 MIN_SYSTEMD = "239"
 MIN_GLIBC = "2.28"
@@ -28,10 +37,8 @@ PYSPARK_PYTHONS = {
 #: Matches a packaged JRE's directory such as /usr/lib/jvm/java-21-openjdk-21.0.5.0.11-2.el9.x86_64.
 _VERSIONED_JAVA_HOME = re.compile(r"/usr/(lib/jvm|lib64/jvm|java)/[^/]*-\d\d\.0\.\d")
 
-Need = Mapping[str, Any]
 
-
-def evaluate(needs: Mapping[str, Need], probes: Mapping[str, Mapping[str, Any]], addresses: Sequence[str] = ()) -> list[Problem]:  # noqa: ARG001
+def evaluate(needs: NeedsByHost, probes: ProbesByHost, addresses: Sequence[str] = ()) -> list[Problem]:  # noqa: ARG001
     """Return the problems of all hosts that were inspected. ``addresses`` is ignored, and remains for existing callers."""
     surveyed = {host: probe for host, probe in probes.items() if "survey" in probe and needs.get(host)}
     found: list[Problem] = []
@@ -40,7 +47,7 @@ def evaluate(needs: Mapping[str, Need], probes: Mapping[str, Mapping[str, Any]],
     return _merged([*found, *_unused_archives(needs, surveyed)])
 
 
-def check_host(host: str, need: Need, survey: Survey, interpreter: str) -> list[Problem]:
+def check_host(host: str, need: Requirements, survey: SystemSurvey, interpreter: str) -> list[Problem]:
     """Return the problems of one host. ``interpreter`` is the user's ansible_python_interpreter."""
     return [
         *_basics(host, survey),
@@ -52,7 +59,7 @@ def check_host(host: str, need: Need, survey: Survey, interpreter: str) -> list[
     ]
 
 
-def platform_notes(probes: Mapping[str, Mapping[str, Any]]) -> list[str]:
+def platform_notes(probes: ProbesByHost) -> list[str]:
     """Return a note for each platform on which this project has not been tested."""
     hosts: dict[tuple[str, str, str], list[str]] = {}
     for host, probe in probes.items():
@@ -64,7 +71,7 @@ def platform_notes(probes: Mapping[str, Mapping[str, Any]]) -> list[str]:
     ]
 
 
-def unpredictable(probes: Mapping[str, Mapping[str, Any]], groups: Mapping[str, Sequence[str]]) -> list[str]:
+def unpredictable(probes: ProbesByHost, groups: Mapping[str, Sequence[str]]) -> list[str]:
     """Return the hosts for which check mode cannot predict the changes.
 
     These are the hosts that have no usable Python yet. If a master or ZooKeeper host is among them, all hosts are returned.
@@ -73,22 +80,22 @@ def unpredictable(probes: Mapping[str, Mapping[str, Any]], groups: Mapping[str, 
     return list(probes) if set(pending) & {*groups.get("spark_masters", ()), *groups.get("zookeeper", ())} else pending
 
 
-def with_link_target(request: Mapping[str, Any], python: str) -> dict[str, Any]:
+def with_link_target(request: StorageRequest, python: str) -> StorageRequest:
     """Return a storage request that also inspects the interpreter to which the Python link will point."""
-    accounts = [
-        {**account, "uses": [*account["uses"], *({**use, "path": python} for use in account["uses"] if use["path"] == PYTHON_LINK)]}
-        for account in request["accounts"]
-    ]
+    accounts: list[AccountPaths] = []
+    for account in request["accounts"]:
+        targets: list[PathUse] = [{**use, "path": python} for use in account["uses"] if use["path"] == PYTHON_LINK]
+        accounts.append({**account, "uses": [*account["uses"], *targets]})
     return {**request, "accounts": accounts}
 
 
-def as_linked(storage: Mapping[str, Any], python: str) -> dict[str, Any]:
+def as_linked(storage: StorageFacts, python: str) -> StorageFacts:
     """Return the result of `with_link_target` as if the link already existed. Otherwise the units would change in the second run."""
     paths = storage["paths"]
     return {**storage, "paths": {**paths, PYTHON_LINK: paths[python]} if PYTHON_LINK in paths else paths}
 
 
-def pyspark_python(need: Need, survey: Survey, interpreter: str) -> str:
+def pyspark_python(need: Requirements, survey: SystemSurvey, interpreter: str) -> str:
     """Return the minor version of the Python that PySpark will use, or an empty string if it is unknown."""
     if need["spark_python"] != PYTHON_LINK:
         return str(survey["pythons"].get(need["spark_python"], [""])[0])
@@ -96,7 +103,7 @@ def pyspark_python(need: Need, survey: Survey, interpreter: str) -> str:
     return str(runtimes.planned_version("python", survey, plan))
 
 
-def _basics(host: str, survey: Survey) -> Iterator[Problem]:
+def _basics(host: str, survey: SystemSurvey) -> Iterator[Problem]:
     """Check the versions of systemd and glibc."""
     fix = f"use a Linux with systemd {MIN_SYSTEMD} and glibc {MIN_GLIBC} or later."
     if survey["systemd"] and version_tuple(survey["systemd"]) < version_tuple(MIN_SYSTEMD):
@@ -105,7 +112,7 @@ def _basics(host: str, survey: Survey) -> Iterator[Problem]:
         yield Problem((host,), "glibc", survey["glibc"] or "not found", f"The native libraries require glibc {MIN_GLIBC} or later.", fix)
 
 
-def _runtimes(host: str, need: Need, survey: Survey, interpreter: str) -> Iterator[Problem]:
+def _runtimes(host: str, need: Requirements, survey: SystemSurvey, interpreter: str) -> Iterator[Problem]:
     """Check that Python and Java are installed or can be installed, and that ansible_python_interpreter is usable."""
     wanted = need["runtimes"]
     if not runtimes.python_plan(survey, wanted, interpreter).expected:
@@ -124,7 +131,7 @@ def _runtimes(host: str, need: Need, survey: Survey, interpreter: str) -> Iterat
         yield Problem((host,), "ansible_python_interpreter", interpreter, problem, fix, warning=True)
 
 
-def _versioned_java_home(host: str, need: Need, survey: Survey) -> Iterator[Problem]:
+def _versioned_java_home(host: str, need: Requirements, survey: SystemSurvey) -> Iterator[Problem]:
     """Warn about a JAVA_HOME that the next package update removes."""
     home = need["java_home"] or runtimes.java_plan(survey, need["runtimes"]).found
     if _VERSIONED_JAVA_HOME.match(home):
@@ -133,7 +140,7 @@ def _versioned_java_home(host: str, need: Need, survey: Survey) -> Iterator[Prob
         yield Problem((host,), "java_home", home, problem, fix, warning=True)
 
 
-def _packages(host: str, need: Need, survey: Survey) -> Iterator[Problem]:
+def _packages(host: str, need: Requirements, survey: SystemSurvey) -> Iterator[Problem]:
     """Check that the required programs exist or can be installed."""
     platform = surveys.platform(survey)
     missing = surveys.missing_programs(survey, list(platforms.PROGRAMS) if need["spark_version"] else ["tar", "gzip"])
@@ -146,7 +153,7 @@ def _packages(host: str, need: Need, survey: Survey) -> Iterator[Problem]:
             yield Problem((host,), variable, value, problem, f"set {variable} to spark or archive.")
 
 
-def _pyspark(host: str, need: Need, survey: Survey, interpreter: str) -> Iterator[Problem]:
+def _pyspark(host: str, need: Requirements, survey: SystemSurvey, interpreter: str) -> Iterator[Problem]:
     """Check that each PySpark version supports the Python version that it will run on."""
     version = pyspark_python(need, survey, interpreter)
     for line in need["runtimes"]["spark"] if version else ():
@@ -160,7 +167,7 @@ def _pyspark(host: str, need: Need, survey: Survey, interpreter: str) -> Iterato
             yield Problem((host,), "spark_python", need["spark_python"], problem, fix, warning=True)
 
 
-def _selinux(host: str, need: Need, survey: Survey) -> Iterator[Problem]:
+def _selinux(host: str, need: Requirements, survey: SystemSurvey) -> Iterator[Problem]:
     """Find directories whose SELinux label prevents systemd from running the programs in them, or sshd from reading the keys."""
     for variable, path in need["labelled"].items() if survey["selinux"] == "1" else ():
         label, is_home = survey["labels"].get(path, ""), variable == "spark_user_home"
@@ -174,13 +181,17 @@ def _selinux(host: str, need: Need, survey: Survey) -> Iterator[Problem]:
             yield Problem((host,), variable, directory, problem, f"{fix}restorecon -Ri {quoted}", warning=True)
 
 
-def _unused_archives(needs: Mapping[str, Need], probes: Mapping[str, Mapping[str, Any]]) -> Iterator[Problem]:
+def _archive_checksum(kind: str, wanted: RuntimesRequest) -> str:
+    return wanted["python_checksum"] if kind == "python" else wanted["java_checksum"]
+
+
+def _unused_archives(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
     """Warn about a python_archive or java_archive that no host needs.
 
     Nothing is reported unless all hosts that set the variable were inspected.
     """
     for kind, plan_of in (("python", runtimes.python_plan), ("java", runtimes.java_plan)):
-        hosts = [host for host, need in needs.items() if need and need["runtimes"][f"{kind}_checksum"]]
+        hosts = [host for host, need in needs.items() if need and _archive_checksum(kind, need["runtimes"])]
         if not hosts or any(host not in probes for host in hosts):
             continue
         plans = [plan_of(probes[host]["survey"], needs[host]["runtimes"]) for host in hosts]

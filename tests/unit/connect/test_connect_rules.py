@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 from inventories import LAB, PLAIN, inventory, one
+from preflight_samples import sample_facts
 from project import ROOT
 from status_samples import APP, GROUPS, SHARED, codes, probes
 
@@ -81,7 +82,7 @@ def test_preflight_checks_the_jar_of_the_version_that_will_run(installed: str, h
 
 def test_only_other_applications_block_a_security_switch() -> None:
     def problems(*apps: dict[str, str]) -> list[Any]:
-        facts = {"m": {"master": {"status": "ALIVE", "apps": apps}}, "edge": {}}
+        facts = {"m": sample_facts(master={"status": "ALIVE", "apps": apps}), "edge": sample_facts()}
         return list(security_switch.check(security_switch.Switch("cluster_secure", "true", "Securing"), {}, facts, security_switch.Run()))
 
     server = {"id": "app-0", "name": settings.application_name("edge"), "user": "spark"}

@@ -15,10 +15,13 @@ from typing import Any
 
 import pytest
 from ansible.utils.display import Display
+from preflight_samples import complete
 
 from ansible_collections.spark_ha.standalone.plugins.filter.java_versions import packaged_java_home
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import platforms, runtimes, survey
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths_probe, runtime_versions, system
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import StorageRequest
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import VerdictResult
 from ansible_collections.spark_ha.standalone.plugins.modules.ssh_user_key import key_type
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner
 
@@ -249,7 +252,7 @@ def test_the_survey_reports_interpreters_and_jres(tmp_path: Path) -> None:
 def test_the_python_link_is_inspected_at_its_future_target(tmp_path: Path) -> None:
     request = {"accounts": [{"user": "nobody", "group": "nogroup", "uses": [{"path": survey.PYTHON_LINK}]}]}
     python = str(tmp_path.resolve() / "python3.12")
-    storage = system.as_linked(paths_probe.probe(system.with_link_target(request, python)), python)
+    storage = system.as_linked(paths_probe.probe(system.with_link_target(complete(StorageRequest, request), python)), python)
     assert storage["paths"][survey.PYTHON_LINK]["real"] == python
 
 
@@ -333,7 +336,7 @@ class OldRocky(Provisioner):  # type: ignore[misc]
         self.state = host("rocky 9", "3.9", programs=["dnf", "tar"])
         self.result: dict[str, Any] = {}
         self.installs: list[str] = []
-        verdict = {"runtime_versions": json.dumps({"python": {"rocky": selected_python}, "java": {}})}
+        verdict = complete(VerdictResult, {"runtime_versions": json.dumps({"python": {"rocky": selected_python}, "java": {}})})
         super().__init__(SimpleNamespace(), {"inventory_hostname": "rocky", "__preflight_verdict": verdict}, self.result, check_mode)
 
     @property

@@ -13,6 +13,7 @@ from unittest.mock import Mock
 
 import pytest
 from inventories import inventory, one
+from preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.action import spark_configuration
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_set
@@ -450,7 +451,7 @@ def test_only_a_purge_deletes_accounts_and_only_created_accounts(run_module, pur
 @pytest.mark.parametrize(("separate", "users"), [(True, {"spark-ha", "shared", "spark-connect", "ada", "bob"}), (False, set())])
 def test_the_configuration_creates_the_accounts_and_withdraws_them_when_users_are_turned_off(separate, users):
     variables = defaultdict(str, {"cluster_secure": True, "spark_separate_users": separate, "__sparkd_secrets": deploy()})
-    action = Mock(variables=variables, task_vars={"__preflight_host": {"facts": {"security": {"user_files": True}}}})
+    action = Mock(variables=variables, task_vars={"__preflight_host": {"facts": sample_facts(security={"user_files": True})}})
     spark_configuration.ActionModule._ensure_users(action, [{"path": "/spark-defaults.conf", "content": "a b\n"}])
     _, given = action.module.call_args.args
     assert {account["user"] for account in given.get("accounts", ())} == users

@@ -88,18 +88,18 @@ def test_hosts_that_cannot_enforce_limits_are_rejected(host, found, stops_all, e
 )
 def test_the_probe_finds_the_controllers_that_systemd_can_use(tmp_path, files, expected):
     write(tmp_path, files)
-    assert launcher_probe.probe({"limits": True, "install_root": str(tmp_path)}, [], tmp_path)["controllers"] == expected
+    assert launcher_probe.probe({"limits": True, "install_root": str(tmp_path), "code": {}}, [], tmp_path)["controllers"] == expected
 
 
 def test_the_probe_finds_daemons_that_were_started_with_a_release_without_the_launcher(tmp_path):
     write(tmp_path, {"sparkd-1/.artifact.sha256": "old", "sparkd-2/.artifact.sha256": "new", f"sparkd-2/{launcher.SCRIPT}": ""})
     write(tmp_path, {"proc/1/cgroup": ""})
     write(tmp_path, {f"run/{text}/started-with": hashlib.sha256(text.encode()).hexdigest() for text in ("old", "new")})
-    found = launcher_probe.probe({"limits": True, "install_root": str(tmp_path)}, ["old.service", "new.service"], tmp_path)
+    found = launcher_probe.probe({"limits": True, "install_root": str(tmp_path), "code": {}}, ["old.service", "new.service"], tmp_path)
     assert found["outdated"] == ["old.service"]
 
 
 def test_the_probe_finds_code_that_other_accounts_can_change(tmp_path):
     tmp_path.chmod(0o777)
-    found = launcher_probe.probe({"code": {"good": "/bin/sh", "bad": str(tmp_path / "python")}}, [], tmp_path)
+    found = launcher_probe.probe({"limits": False, "code": {"good": "/bin/sh", "bad": str(tmp_path / "python")}}, [], tmp_path)
     assert found["untrusted"] == {"bad": str(tmp_path)}

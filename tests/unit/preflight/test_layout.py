@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.filter.cluster_peers import cluster_topology
 from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import in_order
@@ -38,7 +39,7 @@ def test_the_address_in_etc_hosts(variables: dict[str, Any], deployed: dict[str,
     facts = {"default_ipv4": {"address": PRIVATE}, "all_ipv4_addresses": [SECOND, PRIVATE]}
     groups, hostvars = {"all": ["w"], "spark_workers": ["w"]}, {"w": {"ansible_host": PUBLIC, "ansible_facts": facts, **variables}}
     need = {"ports": [{"port": 8081, "variable": "spark_worker_webui_port"}], "resolves_names": "names_manage_etc_hosts" in variables}
-    hosts = list(layout_hosts({"groups": groups, "hostvars": hostvars}, {"w": need}, {"w": {"facts": {"layout": deployed}}}))
+    hosts = list(layout_hosts({"groups": groups, "hostvars": hostvars}, {"w": need}, {"w": {"facts": sample_facts(layout=deployed)}}))
     (peer,) = json.loads(cluster_topology(groups, hostvars, {"addresses": json.dumps(layout.addresses(hosts, []))})["peers"])
     assert peer["ip"] == expected
 

@@ -11,10 +11,12 @@ from typing import Any
 
 import pytest
 from polling import until
+from preflight_samples import complete
 
 from ansible_collections.spark_ha.standalone.plugins.action import network_test
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network, network_probe, network_report
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Node
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import InventoryResult, VerdictResult
 from sparkd.localcluster.spec import free_ports
 
 DRIVERS = "20000-20999"
@@ -105,6 +107,8 @@ def test_a_repeated_test_ignores_the_record(monkeypatch: pytest.MonkeyPatch, rep
     monkeypatch.setattr(network_test, "peers_with_variables", lambda *_: [({"host": "m", "address": "m", "ip": "10.0.0.9"}, {})])
     monkeypatch.setattr(network_test, "requirements_of", lambda *_: {"network": {"kinds": ["control"], "ports": {}}})
     facts = {"names": {}, "layout": {"network_test": "m passed"}, "security": {"services": True}}
-    hostvars = SimpleNamespace(raw_get=lambda _: {"__preflight_host": {"facts": facts}, "__preflight_verdict": {"layout": {}}})
-    (node,) = network_test._nodes({"hostvars": hostvars, "groups": {}, "ansible_play_hosts": ["m"], "__preflight_inventory": {}}, repeat)
+    hostvars = SimpleNamespace(raw_get=lambda _: {"__preflight_host": {"facts": facts}, "__preflight_verdict": complete(VerdictResult, {})})
+    (node,) = network_test._nodes(
+        {"hostvars": hostvars, "groups": {}, "ansible_play_hosts": ["m"], "__preflight_inventory": complete(InventoryResult, {})}, repeat
+    )
     assert (node.record, node.new) == (record, False)

@@ -7,6 +7,7 @@ from typing import Any
 import jinja2
 import pytest
 import yaml
+from preflight_samples import sample_facts, sample_need
 from project import ROOT
 from status_samples import APP
 
@@ -30,9 +31,9 @@ def found(
     status: str = "ALIVE",
 ) -> list[Any]:
     """Evaluate a cluster with the master m and the worker w on Spark 4.2.0."""
-    need = {"spark_version": wanted, "extra_versions": extra or [], "daemons": kind}
-    master = {"spark_installed": "4.2.0", "daemons": {"spark-master.service": kind}, "master": {"status": status, "apps": apps}}
-    worker = {"spark_installed": "4.2.0", "daemons": {"spark-worker.service": kind}, "master": {}, "spark_users": users}
+    need = sample_need(spark_version=wanted, extra_versions=extra or [], daemons=kind)
+    master = sample_facts(spark_installed="4.2.0", daemons={"spark-master.service": kind}, master={"status": status, "apps": apps})
+    worker = sample_facts(spark_installed="4.2.0", daemons={"spark-worker.service": kind}, master={}, spark_users=users)
     return judge({"m": need, "w": need}, {"m": {"facts": master}, "w": {"facts": worker}, "x": {"trouble": "off"}}, accepted)
 
 
@@ -96,11 +97,11 @@ def test_without_a_leader_applications_are_derived_from_executors() -> None:
 
 
 def test_a_configuration_change_affects_the_applications_on_restarted_apache_workers() -> None:
-    need = {"spark_version": "4.2.0", "daemons": "apache"}
-    facts = {"spark_installed": "4.2.0", "daemons": {"spark-worker.service": "apache"}}
+    need = sample_need(spark_version="4.2.0", daemons="apache")
+    facts = sample_facts(spark_installed="4.2.0", daemons={"spark-worker.service": "apache"})
     measured = {
-        "a": {"facts": {**facts, "spark_users": [executor("app-1")], "master": {"status": "ALIVE", "apps": [APP, OTHER]}}},
-        "b": {"facts": {**facts, "spark_users": [executor("app-2")]}},
+        "a": {"facts": sample_facts(**{**facts, "spark_users": [executor("app-1")], "master": {"status": "ALIVE", "apps": [APP, OTHER]}})},
+        "b": {"facts": sample_facts(**{**facts, "spark_users": [executor("app-2")]})},
         "c": {"facts": facts},
     }
     assert fragile({"a": need, "b": need, "c": need}, measured) == ["a", "b"]

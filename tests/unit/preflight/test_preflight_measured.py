@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from preflight_samples import sample_facts, sample_need
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import measured as preflight_measured
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
@@ -19,34 +20,34 @@ from ansible_collections.spark_ha.standalone.plugins.modules import preflight_ho
 
 LINES = {"3.5": {"java": [17]}, "4.3": {"java": [17, 21]}}
 LIMITS = preflight_measured.Limits(memory_mb=1024, disk_mb=2048, clock_skew_s=5)
-NEED: dict[str, Any] = {
-    "ports": [{"port": 8080, "variable": "spark_master_webui_port", "what": "the master's web UI"}],
-    "paths": ["/opt/spark", "/var/lib/spark"],
-    "names": {},
-    "spark_version": "4.3.0",
-    "java_home": "",
-    "java_version": 0,
-    "myid": 0,
-    "myid_file": "/var/lib/zookeeper/myid",
-}
-FACTS: dict[str, Any] = {
-    "time": 1000.0,
-    "root": True,
-    "python": [3, 11, 2],
-    "systemd": True,
-    "memory_mb": 4096,
-    "disks": [{"path": "/opt/spark", "device": 1, "free_mb": 9000}, {"path": "/var/lib/spark", "device": 1, "free_mb": 9000}],
-    "ports": {},
-    "names": {},
-    "distribution": {"id": "debian", "version": "12", "name": "Debian"},
-    "myid": "",
-    "java": "",
-}
+NEED: dict[str, Any] = sample_need(
+    ports=[{"port": 8080, "variable": "spark_master_webui_port", "what": "the master's web UI"}],
+    paths=["/opt/spark", "/var/lib/spark"],
+    names={},
+    spark_version="4.3.0",
+    java_home="",
+    java_version=0,
+    myid=0,
+    myid_file="/var/lib/zookeeper/myid",
+)
+FACTS: dict[str, Any] = sample_facts(
+    time=1000.0,
+    root=True,
+    python=[3, 11, 2],
+    systemd=True,
+    memory_mb=4096,
+    disks=[{"path": "/opt/spark", "device": 1, "free_mb": 9000}, {"path": "/var/lib/spark", "device": 1, "free_mb": 9000}],
+    ports={},
+    names={},
+    distribution={"id": "debian", "version": "12", "name": "Debian"},
+    myid="",
+    java="",
+)
 
 
 def judge(facts: dict[str, Any] | None = None, need: dict[str, Any] | None = None, **more: Any) -> list[preflight_model.Problem]:
     result = {"between": [999.5, 1000.5], "facts": {**copy.deepcopy(FACTS), **(facts or {})}, **more}
-    found: list[preflight_model.Problem] = preflight_measured.judge({"h": {**NEED, **(need or {})}}, {"h": result}, LIMITS, LINES)
+    found: list[preflight_model.Problem] = preflight_measured.judge({"h": sample_need(**NEED | (need or {}))}, {"h": result}, LIMITS, LINES)
     return found
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from preflight_samples import sample_facts, sample_need
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import measured as preflight_measured
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import reachability
@@ -59,5 +60,5 @@ def test_a_switch_of_the_daemon_implementation_needs_every_worker() -> None:
     ("need", "switching"), [({"daemons": "sparkd"}, False), ({"daemons": "apache"}, True), ({"daemons": "", "migrating": True}, True)]
 )
 def test_a_switch_is_detected_from_the_running_daemons(need: dict[str, object], switching: bool) -> None:
-    measured = {"m": {"facts": {"daemons": {"spark-master.service": "sparkd"}}}}
-    assert preflight_measured.switches_daemons({"m": need}, measured) is switching
+    measured = {"m": {"facts": sample_facts(daemons={"spark-master.service": "sparkd"})}}
+    assert preflight_measured.switches_daemons({"m": sample_need(**need)}, measured) is switching

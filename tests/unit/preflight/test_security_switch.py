@@ -9,10 +9,12 @@ from typing import Any
 
 import pytest
 from inventories import inventory, one
+from preflight_samples import complete, sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.filter.certificates import certificate_authorities
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import spark_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import security_probe, security_switch
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import MasterFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.security_switch import Run, Switch
 
 GROUPS = {"zookeeper": ["m"], "spark_masters": ["m"], "spark_workers": ["w"]}
@@ -50,7 +52,7 @@ def cluster(root: Path, variables: dict[str, Any], **files_by_host: dict[str, st
             path = root / host / name.lstrip("/")
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(content)
-    return needs, {host: {"security": security_probe.probe(needs[host]["security"], root / host)} for host in files_by_host}
+    return needs, {host: sample_facts(security=security_probe.probe(needs[host]["security"], root / host)) for host in files_by_host}
 
 
 CASES: dict[str, tuple[dict[str, Any], dict[str, dict[str, str]], tuple[str, bool] | None]] = {
@@ -101,7 +103,7 @@ LEADER = {"status": "ALIVE", "apps": [{"id": "app-1", "name": "etl", "user": "an
 def test_running_work_is_named(tmp_path: Path, accepted: bool) -> None:
     needs, facts = cluster(tmp_path, SECURE, m=OPEN_FILES | MASTER, w=OPEN_FILES)
     assert security_switch.check(ON, needs, facts, Run()) == []
-    facts["m"]["master"] = LEADER
+    facts["m"]["master"] = complete(MasterFacts, LEADER)
     problem = one(security_switch.check(ON, needs, facts, Run(accepted=accepted)))
     assert "app-1 (etl, user ann)" in problem.problem and "driver-7" in problem.problem and problem.warning is accepted
 
@@ -116,11 +118,11 @@ def test_executors_are_named_while_there_is_no_leader(tmp_path: Path) -> None:
 @pytest.mark.parametrize("accepted", [False, True])
 def test_running_work_is_unknown_if_workers_run_without_a_leader(tmp_path: Path, master: dict[str, str], accepted: bool) -> None:
     needs, facts = cluster(tmp_path, SECURE, m=OPEN_FILES | MASTER, w=OPEN_FILES)
-    facts["m"]["master"], facts["w"]["daemons"] = master, {"spark-worker.service": "sparkd"}
+    facts["m"]["master"], facts["w"]["daemons"] = complete(MasterFacts, master), {"spark-worker.service": "sparkd"}
     problem = one(security_switch.check(ON, needs, facts, Run(accepted=accepted)))
     assert "unknown" in problem.problem and "accept_application_loss" in problem.fix and problem.warning is accepted
     assert security_switch.check(replace(ON, resumed=True), needs, facts, Run()) == []
-    facts["m"]["master"] = {"status": "ALIVE", "apps": []}
+    facts["m"]["master"] = {"status": "ALIVE", "apps": [], "running_drivers": [], "owners": {}}
     assert security_switch.check(ON, needs, facts, Run()) == []
 
 
@@ -184,6 +186,6 @@ def test_turning_users_on_replaces_only_a_generated_web_ca() -> None:
 @pytest.mark.parametrize(("variable", "value"), [("certificates_web_ca", "PEM"), ("spark_shared_secret_enabled", False)])
 def test_turning_users_on_warns_about_a_supplied_ca_and_about_drivers_without_an_owner(tmp_path: Path, variable: str, value: Any) -> None:
     needs, facts = cluster(tmp_path, USERS | {variable: value}, m=SECURE_FILES | MASTER)
-    facts["m"]["master"] = {"status": "ALIVE", "apps": [], "owners": {"driver-1": ""}}
+    facts["m"]["master"] = {"status": "ALIVE", "apps": [], "running_drivers": [], "owners": {"driver-1": ""}}
     problem = one(security_switch.check(ON, needs, facts, Run()))
     assert problem.warning and problem.variable == variable
