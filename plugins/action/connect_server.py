@@ -46,7 +46,7 @@ class ActionModule(HostAction):
         own = settings.properties(variables)
         if with_redaction(own)[REDACTION_KEY] != with_redaction({})[REDACTION_KEY]:
             # The server needs its own pattern, which replaces the pattern in spark-defaults.conf.
-            has_defaults = "spark_defaults" in self.task_vars  # This play does not load the defaults of the spark role.
+            has_defaults = "spark_defaults" in variables  # This play does not load the defaults of the spark role.
             if has_defaults:
                 self.mark_encrypted("spark_defaults")
             own = with_redaction(own, written(variables["spark_defaults"]) if has_defaults else {})

@@ -94,7 +94,7 @@ class ActionModule(HostAction):
 
     def _optional(self, name: str) -> str:
         """Return a variable whose role may not be loaded in this play."""
-        return str(self.variables[name] or "") if name in self.task_vars else ""
+        return str(self.variables.get(name) or "")
 
     def _remove(self, paths: list[str]) -> None:
         # A shell command is much faster than a module, and there is rarely anything to remove.

@@ -47,6 +47,6 @@ class ActionModule(HostAction):
                 return "sparkd"  # Always include sparkd's paths, because sparkd stays installed after a switch to Apache's daemons.
             if name == "cluster_secure":
                 return True  # The masters' user and its directories may remain from a time when the cluster was secure.
-            return self.variables[name] if name in self.task_vars and name not in ("spark_conf_files", "spark_user_home") else None
+            return None if name in ("spark_conf_files", "spark_user_home") else self.variables.get(name)
 
         return {"spark": claims.spark(get, claims.SPARK_UNITS), "zookeeper": claims.zookeeper(get)}

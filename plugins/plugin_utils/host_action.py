@@ -60,6 +60,17 @@ class HostVariables(Mapping[str, Any]):
             self.evaluated[name] = self._templar.template(self._raw["cluster_option"].get(name, self._raw[name]))
         return self.evaluated[name]
 
+    # Mapping's own __contains__ and get expect a KeyError from __getitem__.
+    def __contains__(self, name: object) -> bool:
+        """Return whether a variable is defined, without evaluating it."""
+        return name in self._raw
+
+    def get(self, name: str, default: Any = None) -> Any:
+        """Return the value of a variable, or `default` if it is undefined. An error in its template is still raised."""
+        if name not in self:
+            return default
+        return self[name]
+
     def __iter__(self) -> Iterator[str]:
         """Iterate over the variable names."""
         return iter(self._raw)

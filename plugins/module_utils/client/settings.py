@@ -87,4 +87,4 @@ def omitted_notice(variables: Mapping[str, Any], bundle: Mapping[str, str], inhe
 
 def _spark_defaults(variables: Mapping[str, Any]) -> dict[str, str]:
     # The defaults of the role spark are not defined in this play, and a lookup would fail the task.
-    return dict(written(variables["spark_defaults"])) if "spark_defaults" in set(variables) else {}
+    return dict(written(variables.get("spark_defaults", {})))

@@ -207,9 +207,9 @@ def short_session_properties(variables: Variables) -> dict[str, str]:
     A sparkd leader may act only while its ZooKeeper session cannot have expired, and that period depends on the tick time. The property is
     set only if this project manages ZooKeeper and allows session timeouts shorter than two ticks.
     """
-    defined = set(variables)  # The defaults of the zookeeper role are not defined in every play, and a lookup would fail the task.
-    minimum_ms = variables["zookeeper_session_timeout_min_ms"] if "zookeeper_session_timeout_min_ms" in defined else 0
-    tick_ms = variables["zookeeper_tick_time_ms"] if "zookeeper_tick_time_ms" in defined else 1000
+    # The defaults of the zookeeper role are not defined in every play.
+    minimum_ms = variables.get("zookeeper_session_timeout_min_ms", 0)
+    tick_ms = variables.get("zookeeper_tick_time_ms", 1000)
     if 0 < minimum_ms < 2 * tick_ms and not variables["zookeeper_external"]:
         return {"spark.sparkd.zookeeper.tickTime": f"{tick_ms}ms"}
     return {}
