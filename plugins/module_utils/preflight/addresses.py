@@ -128,13 +128,22 @@ def _is_loopback(address: str) -> bool:
 
 def _addresses(inventory: Inventory) -> Iterator[Problem]:
     """Find hosts that would have the same address, and loopback addresses that peers cannot reach."""
+    yield from _check_cluster_addresses(inventory)
+    yield from _check_ssh_addresses(inventory)
+    yield from _check_loopback(inventory)
+
+
+def _check_cluster_addresses(inventory: Inventory) -> Iterator[Problem]:
     hosts = inventory.cluster_hosts()
     for variable in ("cluster_address", "cluster_ip"):
         for value, same in inventory.by_value(variable, hosts):
             if value and len(same) > 1:
                 yield _same_address(variable, value, same)
+
+
+def _check_ssh_addresses(inventory: Inventory) -> Iterator[Problem]:
     by_ssh: dict[tuple[str, Any], list[str]] = {}
-    for host in hosts:
+    for host in inventory.cluster_hosts():
         address = inventory.get(host, "ansible_host")
         if address and not inventory.get(host, "cluster_ip"):
             by_ssh.setdefault((str(address), None), []).append(host)
@@ -144,6 +153,10 @@ def _addresses(inventory: Inventory) -> Iterator[Problem]:
     for (address, _), sharing in by_ssh.items():
         if len(sharing) > 1:
             yield _same_address("ansible_host", address, tuple(sharing))
+
+
+def _check_loopback(inventory: Inventory) -> Iterator[Problem]:
+    hosts = inventory.cluster_hosts()
     if len(hosts) < 2:
         return
     for host in hosts:

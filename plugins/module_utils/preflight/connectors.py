@@ -35,30 +35,44 @@ def check(inventory: Inventory) -> Iterator[Problem]:
             hosts, VARIABLE, "", str(error), f"use {', '.join(CONNECTORS)} or GROUP:ARTIFACT:VERSION. Files go in spark_extra_jars."
         )
         return
-    urls = values["spark_maven_repositories"]
-    if wanted and not (urls and all(re.match("central$|https?://|file:///", str(url)) for url in urls)):
-        yield Problem(
-            hosts, "spark_maven_repositories", "", "The list is empty, or an entry is not a URL.", "use https://HOST/PATH or central."
-        )
+    if wanted:
+        yield from _check_repositories(values["spark_maven_repositories"], hosts)
     versions = [
         str(values.get("spark_version")),
         *map(str, values["spark_extra_versions"] if values.get("spark_daemons") == "sparkd" else ()),
     ]
     for entry in wanted:
-        if lacking := [version for version in versions if entry not in connectors.of_version(values, version)]:
-            problem, fix = connectors.mismatch(entry, lacking[0], inventory.lines), "add or use the coordinates for that Spark version."
-            if entry in CONNECTORS:
-                problem = f"This connector has no usable release for Spark {name_list(lacking)}."
-                works = [version for version in inventory.checksums if connectors.release(entry, version)]
-                name = "spark_version" if versions[0] in lacking else "spark_extra_versions"
-                fix = f"set {name} to a release in docs/reference/connectors.md{f', such as {name_list(works)}' if works else ''}."
-            is_needed = entry == "s3" and any(connectors.s3_locations(values).values())
-            yield Problem(hosts, VARIABLE, entry, problem, fix, warning=lacking != versions and not is_needed)
+        yield from _check_releases(inventory, values, entry, versions)
     if "s3" in wanted:
-        yield from _s3(values, hosts)
+        yield from _check_s3_locations(values, hosts)
+        yield from _check_s3_endpoint(values, hosts)
+        yield from _check_s3_credentials(values, hosts)
         yield from _overlapping_appends(versions, hosts)
     else:
         yield from _without_s3(inventory, hosts)
+
+
+def _check_repositories(urls: Sequence[object], hosts: tuple[str, ...]) -> Iterator[Problem]:
+    if not urls or not all(re.match("central$|https?://|file:///", str(url)) for url in urls):
+        fix = "use https://HOST/PATH or central."
+        yield Problem(hosts, "spark_maven_repositories", "", "The list is empty, or an entry is not a URL.", fix)
+
+
+def _check_releases(inventory: Inventory, values: Mapping[str, Any], entry: str, versions: list[str]) -> Iterator[Problem]:
+    """Check that a connector has a release for each Spark version. The first of `versions` is spark_version."""
+    lacking = [version for version in versions if entry not in connectors.of_version(values, version)]
+    if not lacking:
+        return
+    if entry in CONNECTORS:
+        problem = f"This connector has no usable release for Spark {name_list(lacking)}."
+        works = [version for version in inventory.checksums if connectors.release(entry, version)]
+        name = "spark_version" if versions[0] in lacking else "spark_extra_versions"
+        fix = f"set {name} to a release in docs/reference/connectors.md{f', such as {name_list(works)}' if works else ''}."
+    else:
+        problem = connectors.mismatch(entry, lacking[0], inventory.lines)
+        fix = "add or use the coordinates for that Spark version."
+    is_needed = entry == "s3" and any(connectors.s3_locations(values).values())
+    yield Problem(tuple(inventory.spark_hosts()), VARIABLE, entry, problem, fix, warning=lacking != versions and not is_needed)
 
 
 def unsupported(inventory: Inventory, host: str, variable: str) -> str:
@@ -108,7 +122,7 @@ def _overlapping_appends(versions: Sequence[str], hosts: tuple[str, ...]) -> Ite
         yield Problem(hosts, VARIABLE, "s3", problem, "run one writer at a time, or use Iceberg or Spark 4.", warning=True)
 
 
-def _s3(values: Mapping[str, Any], hosts: tuple[str, ...]) -> Iterator[Problem]:
+def _check_s3_locations(values: Mapping[str, Any], hosts: tuple[str, ...]) -> Iterator[Problem]:
     locations = connectors.s3_locations(values)
     given = [(name, str(values.get(name))) for name in ("spark_history_dir", "spark_warehouse_dir")]
     for name, url in [*given, *(("spark_s3_locations", url) for url, is_own in locations.items() if not is_own)]:
@@ -117,8 +131,16 @@ def _s3(values: Mapping[str, Any], hosts: tuple[str, ...]) -> Iterator[Problem]:
         elif url.startswith("s3a://") and not _USABLE_BUCKET.fullmatch(url.split("/")[2]):
             fix = "use a bucket whose name has no underscore, and no digit directly after its last dot."
             yield Problem(hosts, name, show("", url), "Hadoop cannot parse this bucket's name.", fix)
-    if not re.fullmatch(r"|(https?://)?[\w.:\[\]-]+(/[\w/.-]*)?", endpoint := str(values.get("spark_s3_endpoint") or "").strip()):
+
+
+def _check_s3_endpoint(values: Mapping[str, Any], hosts: tuple[str, ...]) -> Iterator[Problem]:
+    endpoint = str(values.get("spark_s3_endpoint") or "").strip()
+    if not re.fullmatch(r"|(https?://)?[\w.:\[\]-]+(/[\w/.-]*)?", endpoint):
         yield Problem(hosts, "spark_s3_endpoint", show("", endpoint), "This is not a server's address.", "write https://HOST[:PORT].")
+
+
+def _check_s3_credentials(values: Mapping[str, Any], hosts: tuple[str, ...]) -> Iterator[Problem]:
+    locations = connectors.s3_locations(values)
     missing = [name for name in ("spark_s3_access_key", "spark_s3_secret_key") if not values.get(name)]
     if len(missing) == 1:
         yield Problem(hosts, missing[0], "not set", "S3 needs both keys.", "set both keys, or neither to use the hosts' instance role.")

@@ -109,6 +109,12 @@ def _value(name: str, value: str) -> Iterator[Finding]:
 
 def _combinations(inventory: Inventory, host: str, properties: Mapping[str, str]) -> Iterator[Finding]:
     """Find properties that contradict each other."""
+    yield from _check_limits(inventory, host, properties)
+    yield from _check_prerequisites(inventory, host, properties)
+
+
+def _check_limits(inventory: Inventory, host: str, properties: Mapping[str, str]) -> Iterator[Finding]:
+    """Find amounts that exceed the limit that another setting defines."""
     shrinks_executors = as_bool(inventory.get(host, "spark_auto_size"))
     for name, default, limit, limit_default, units, consequence in _LIMITS:
         if limit == "spark.cores.max" and shrinks_executors:
@@ -121,6 +127,10 @@ def _combinations(inventory: Inventory, host: str, properties: Mapping[str, str]
     if "spark.cores.max" not in properties and 0 < default_cores < cores and not shrinks_executors:
         problem = f"The value exceeds spark_default_cores ({default_cores}), so applications get no executor."
         yield "spark.executor.cores", problem, "lower spark.executor.cores, or raise spark_default_cores."
+
+
+def _check_prerequisites(inventory: Inventory, host: str, properties: Mapping[str, str]) -> Iterator[Finding]:
+    """Find enabled features that need another setting."""
     enabled = {name for name, value in properties.items() if value.lower() == "true"}
     if "spark.memory.offHeap.enabled" in enabled and properties.get("spark.memory.offHeap.size", "0") == "0":
         yield "spark.memory.offHeap.enabled", "Applications fail to start without an off-heap size.", "set spark.memory.offHeap.size."

@@ -36,6 +36,11 @@ class Literal:
     encrypted: bool = False
     ini: bool = False
 
+    @property
+    def is_boolean(self) -> bool:
+        """Whether the value was parsed as a boolean."""
+        return self.parsed in ("true", "false")
+
 
 def check(variable: str, kind: str, result: Any, literal: Literal) -> Iterator[Problem]:
     """Report an unquoted value that YAML or INI parsing changes, such as 3.10 becoming 3.1.
@@ -44,35 +49,53 @@ def check(variable: str, kind: str, result: Any, literal: Literal) -> Iterator[P
 
     The caller fills in the hosts of the problem.
     """
-    typed, parsed = literal.typed, literal.parsed
-    if typed.lower() == parsed.lower() or kind == "bool" or (variable in _INTERPRETED and parsed in ("true", "false")):
+    if literal.typed.lower() == literal.parsed.lower() or kind == "bool" or (variable in _INTERPRETED and literal.is_boolean):
         return
-    settings = written(result) if isinstance(result, Mapping) else {variable: text(result)}
-    names = [".".join(literal.path[1:]) or variable]
-    if literal.referenced:
-        # A template uses this value, but may transform or discard it. Report only the settings whose final text contains the parsed
-        # value. A boolean may be just a condition in the template, so it is reported only if it is the setting's entire value.
-        boolean = parsed in ("true", "false")
-        names = [name for name, value in settings.items() if (parsed == value if boolean else parsed in value)]
-    if not names:
+    settings = _affected_settings(variable, result, literal)
+    if not settings:
         return
-    secret = literal.encrypted or any(is_secret(name, typed) for name in (*names, ".".join(literal.path)))
     if kind in ("int", "float"):
-        if _LEADING_ZERO.fullmatch(typed) and int(typed.replace("_", "")) != int(parsed):
-            yield _problem(literal, secret, "remove the leading zero, which makes the number octal.", warning=False)
+        yield from _check_number(literal, settings)
+    else:
+        yield from _check_text(literal, settings, kind)
+
+
+def _affected_settings(variable: str, result: Any, literal: Literal) -> dict[str, str]:
+    """Return the name and the final text of each setting that contains the value."""
+    if not literal.referenced:
+        return {".".join(literal.path[1:]) or variable: literal.parsed}
+    # A template uses this value, but may transform or discard it. Report only the settings whose final text contains the parsed
+    # value. A boolean may be just a condition in the template, so it is reported only if it is the setting's entire value.
+    settings = written(result) if isinstance(result, Mapping) else {variable: text(result)}
+    if literal.is_boolean:
+        return {name: value for name, value in settings.items() if literal.parsed == value}
+    return {name: value for name, value in settings.items() if literal.parsed in value}
+
+
+def _check_number(literal: Literal, settings: Mapping[str, str]) -> Iterator[Problem]:
+    if _LEADING_ZERO.fullmatch(literal.typed) and int(literal.typed.replace("_", "")) != int(literal.parsed):
+        yield _problem(literal, _must_mask(literal, settings), "remove the leading zero, which makes the number octal.", warning=False)
+
+
+def _check_text(literal: Literal, settings: Mapping[str, str], kind: str) -> Iterator[Problem]:
+    changes_secret = any(is_secret(name, literal.typed) for name in settings)
+    if not changes_secret and all(_is_equivalent(name, literal) for name in settings):
         return
-    harmful = any(is_secret(name, typed) for name in names)
-    if not harmful and all(_is_equivalent(name, literal) for name in names):
-        return
-    secret = secret or any(is_secret(name, settings.get(name, "")) for name in names if literal.referenced)
-    same_meaning = parsed in ("true", "false") or bool(_DECIMAL.fullmatch(typed))
-    warning = same_meaning and not harmful and kind == "dict" and not any("version" in name.lower() for name in names)
+    is_part_of_secret = literal.referenced and any(is_secret(name, value) for name, value in settings.items())
+    secret = _must_mask(literal, settings) or is_part_of_secret
+    same_meaning = literal.is_boolean or bool(_DECIMAL.fullmatch(literal.typed))
+    changes_version = any("version" in name.lower() for name in settings)
+    warning = same_meaning and kind == "dict" and not changes_secret and not changes_version
     yield _problem(literal, secret, _quote(literal, secret), warning=warning)
+
+
+def _must_mask(literal: Literal, settings: Mapping[str, str]) -> bool:
+    return literal.encrypted or any(is_secret(name, literal.typed) for name in (*settings, ".".join(literal.path)))
 
 
 def _is_equivalent(name: str, literal: Literal) -> bool:
     """Return whether the parsed value means the same as the text that the user typed, such as true for yes, or 0.6 for 0.60."""
-    if literal.parsed in ("true", "false"):
+    if literal.is_boolean:
         of_spark = name.startswith("spark.") and "Env." not in name
         return bool(_SWITCH.search(name)) or (of_spark and literal.typed in ("yes", "no", "Yes", "No"))
     return bool(_DECIMAL.fullmatch(literal.typed) and _QUANTITY.search(name))

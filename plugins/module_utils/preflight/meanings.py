@@ -42,6 +42,13 @@ Trouble = tuple[str, str]
 
 def check(inventory: Inventory) -> Iterator[Problem]:
     """Yield at most one warning for each setting."""
+    yield from _check_entries(inventory)
+    yield from _check_quantities(inventory)
+    yield from _check_zookeeper_options(inventory)
+
+
+def _collect_entries(inventory: Inventory) -> dict[owned.Entry, list[str]]:
+    """Return each configured property and environment variable with its hosts."""
     found: dict[owned.Entry, list[str]] = {}
     for variable in PROPERTY_VARIABLES:
         for value, hosts in inventory.by_value(variable, inventory.spark_hosts()):
@@ -50,15 +57,25 @@ def check(inventory: Inventory) -> Iterator[Problem]:
     for host in inventory.spark_hosts():
         for entry in dict.fromkeys(owned.environment(inventory, host)):
             found.setdefault(entry, []).append(host)
-    for entry, same in found.items():
+    return found
+
+
+def _check_entries(inventory: Inventory) -> Iterator[Problem]:
+    for entry, same in _collect_entries(inventory).items():
         if entry.value != "" and (trouble := _obsolete(entry.name) or _value(entry.name, (entry.value or "").strip())):
             shown = show(entry.name, entry.value) if entry.value else ""
             yield Problem(tuple(same), f"{entry.source}, {entry.name}", shown, *trouble, warning=True)
+
+
+def _check_quantities(inventory: Inventory) -> Iterator[Problem]:
     for variable, like in _LIKE.items():
         for value, hosts in inventory.by_value(variable, inventory.spark_hosts()):
             # Log4j and systemd have their own syntax for units, so only a plain number is checked for them.
             if (str(value).isdecimal() or (value and variable == "spark_history_max_age")) and (trouble := _quantity(like, str(value))):
                 yield Problem(hosts, variable, show(variable, value), *trouble, warning=True)
+
+
+def _check_zookeeper_options(inventory: Inventory) -> Iterator[Problem]:
     for value, hosts in inventory.by_value("zookeeper_java_opts", inventory.ensemble()):
         if trouble := _java_options(" ".join(map(str, value)) if isinstance(value, list) else str(value or "")):
             yield Problem(hosts, "zookeeper_java_opts", "", *trouble, warning=True)

@@ -49,23 +49,48 @@ def is_copy(name: str, record: str) -> bool:
 
 def plan(nodes: Nodes) -> dict[str, tuple[str, list[Link]]]:
     """Return the new record and the links of each host that needs a test. The record is empty if the test is incomplete."""
-    control = [nodes[name] for name in sorted(nodes) if "control" in nodes[name].kinds]
-    workers = sorted(name for name, node in nodes.items() if "workers" in node.kinds and "control" not in node.kinds)
-    available = [name for name in workers if nodes[name].present]
-    # New workers may reach each other although the deployed workers block them.
-    deployed = [name for name in available if not nodes[name].new]
+    peers = _Peers(nodes)
     tests = {}
     for name, node in nodes.items():
-        # The record omits the other worker, so that adding a worker repeats no test of the existing hosts.
-        inputs = [(each.ip, sorted(each.kinds), sorted(each.ports.items())) for each in (node, *control)]
-        record = f"{name} {hashlib.sha256(repr(inputs).encode()).hexdigest()}"
+        record = _compute_record(node, peers.control)
         if not node.present or node.record in (None, record):
             continue
-        other = _next(deployed, name) or _next(available, name)
-        peers = [peer for peer in (*control, *([nodes[other]] if other else [])) if peer.present and peer is not node]
-        complete = all(peer.present for peer in control) and (other or not _next(workers, name))
-        tests[name] = (record if complete else "", [link for peer in peers for link in (*_links(node, peer), *_links(peer, node))])
+        links = []
+        for peer in peers.select(node):
+            links += _links(node, peer) + _links(peer, node)
+        tests[name] = (record if peers.are_complete(node) else "", links)
     return tests
+
+
+class _Peers:
+    """Selects the hosts against which a host is tested: the masters, the ZooKeeper servers and one other worker."""
+
+    def __init__(self, nodes: Nodes) -> None:
+        self.control = [nodes[name] for name in sorted(nodes) if "control" in nodes[name].kinds]
+        self._nodes = nodes
+        self._workers = sorted(name for name, node in nodes.items() if "workers" in node.kinds and "control" not in node.kinds)
+        self._available = [name for name in self._workers if nodes[name].present]
+        self._deployed = [name for name in self._available if not nodes[name].new]
+
+    def select(self, node: Node) -> list[Node]:
+        """Return a host's peers that take part in this run."""
+        peers = [peer for peer in self.control if peer.present and peer is not node]
+        # New workers may reach each other although the deployed workers block them.
+        worker = _next(self._deployed, node.name) or _next(self._available, node.name)
+        if worker:
+            peers.append(self._nodes[worker])
+        return peers
+
+    def are_complete(self, node: Node) -> bool:
+        """Return whether this run includes all peers that a host's test needs."""
+        lacks_worker = _next(self._workers, node.name) and not _next(self._available, node.name)
+        return all(peer.present for peer in self.control) and not lacks_worker
+
+
+def _compute_record(node: Node, control: Sequence[Node]) -> str:
+    # The record omits the other worker, so that adding a worker repeats no test of the existing hosts.
+    inputs = [(each.ip, sorted(each.kinds), sorted(each.ports.items())) for each in (node, *control)]
+    return f"{node.name} {hashlib.sha256(repr(inputs).encode()).hexdigest()}"
 
 
 def _next(names: Sequence[str], name: str) -> str:

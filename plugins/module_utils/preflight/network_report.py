@@ -27,30 +27,45 @@ class Verdict(NamedTuple):
 
 def verdict(nodes: Nodes, results: Mapping[str, Mapping[str, Any]]) -> Verdict:
     """Evaluate the hosts' measurements. A problem is an error if it affects a new host, and otherwise a warning."""
-    if foreign := [
-        f"{name} ({node.ip})"
-        for name, node in nodes.items()
-        if node.new and {"control", "workers"}.intersection(node.kinds) and not results.get(name, {}).get("is_local", True)
-    ]:
-        error = (
-            f"The services cannot listen, because cluster_address resolves to an address that the host lacks: {name_list(foreign)}. "
-            "Set cluster_address and cluster_ip to the host's private name and address, and keep a public address only in ansible_host. "
-            "To skip this test, set preflight_network_test: false."
-        )
-        return Verdict(error, [], {})
-    tests, warnings = plan(nodes), []
+    address_error = _check_own_addresses(nodes, results)
+    if address_error:
+        return Verdict(address_error, [], {})
+    tests = plan(nodes)
+    warnings = []
     found = outcomes(nodes, {link for _, links in tests.values() for link in links}, results)
     if blocked := {link: error for link, error in found.items() if error}:
         message = _report(nodes, blocked, {name: result["firewall"] for name, result in results.items()})
         if any(nodes[link.source].new or nodes[link.destination].new for link in blocked):
             return Verdict(message, [], {})
         warnings.append(message)
-    if untested := [name for name, (_, links) in tests.items() if any(link not in found for link in links)]:
-        warnings.append(
-            f"The network test of {name_list(untested)} is incomplete, because a host did not respond. The next run repeats it."
-        )
-    passed = {name: record for name, (record, links) in tests.items() if record and all(found.get(link) == "" for link in links)}
-    return Verdict("", warnings, passed)
+    warnings += _report_untested(tests, found)
+    return Verdict("", warnings, _select_passed_records(tests, found))
+
+
+def _check_own_addresses(nodes: Nodes, results: Mapping[str, Mapping[str, Any]]) -> str:
+    """Return an error if the services of a new host cannot bind to its address, and otherwise an empty string."""
+    foreign = [
+        f"{name} ({node.ip})"
+        for name, node in nodes.items()
+        if node.new and {"control", "workers"}.intersection(node.kinds) and not results.get(name, {}).get("is_local", True)
+    ]
+    if not foreign:
+        return ""
+    return (
+        f"The services cannot listen, because cluster_address resolves to an address that the host lacks: {name_list(foreign)}. "
+        "Set cluster_address and cluster_ip to the host's private name and address, and keep a public address only in ansible_host. "
+        "To skip this test, set preflight_network_test: false."
+    )
+
+
+def _report_untested(tests: Mapping[str, tuple[str, list[Link]]], errors: Mapping[Link, str]) -> Iterator[str]:
+    untested = [name for name, (_, links) in tests.items() if any(link not in errors for link in links)]
+    if untested:
+        yield f"The network test of {name_list(untested)} is incomplete, because a host did not respond. The next run repeats it."
+
+
+def _select_passed_records(tests: Mapping[str, tuple[str, list[Link]]], errors: Mapping[Link, str]) -> dict[str, str]:
+    return {name: record for name, (record, links) in tests.items() if record and all(errors.get(link) == "" for link in links)}
 
 
 def _report(nodes: Nodes, blocked: Mapping[Link, str], firewalls: Mapping[str, str]) -> str:
