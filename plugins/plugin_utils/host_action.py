@@ -22,6 +22,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifa
     without_logins,
 )
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import marked
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner, upload_directory
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.templates import render
 
@@ -58,6 +59,17 @@ class HostVariables(Mapping[str, Any]):
                 )
             self.evaluated[name] = self._templar.template(self._raw["cluster_option"].get(name, self._raw[name]))
         return self.evaluated[name]
+
+    # Mapping's own __contains__ and get expect a KeyError from __getitem__.
+    def __contains__(self, name: object) -> bool:
+        """Return whether a variable is defined, without evaluating it."""
+        return name in self._raw
+
+    def get(self, name: str, default: Any = None) -> Any:
+        """Return the value of a variable, or `default` if it is undefined. An error in its template is still raised."""
+        if name not in self:
+            return default
+        return self[name]
 
     def __iter__(self) -> Iterator[str]:
         """Iterate over the variable names."""
@@ -139,7 +151,8 @@ class HostAction(ActionBase):  # type: ignore[misc]
         An existing user is corrected only if this project created it. Any other user keeps its home, shell and groups.
         With `join`, such a user is also added to `account.group`.
         """
-        surveyed = self.task_vars.get("__preflight_host", {}).get("facts", {}).get("foreign")
+        facts = host_facts(self.task_vars)
+        surveyed = facts["foreign"] if facts else None
         steps = host_state.account_steps(output, account, f"user:{account.user}" in surveyed["accounts"] if surveyed else None)
         if "group" in steps:
             self.create_group(account.group, account.gid)
