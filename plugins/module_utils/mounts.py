@@ -36,6 +36,11 @@ def mounted(mountinfo: Path) -> dict[str, dict[str, Any]]:
     return found
 
 
+def mount_points() -> set[Path]:
+    """Return this host's mount points, including bind mounts, which Path.is_mount does not always detect."""
+    return set(map(Path, mounted(Path("/proc/self/mountinfo"))))
+
+
 def disks(mount: str, mountinfo: Path, sysfs: Path) -> list[str]:
     """Return the disks of the file system at a mount point. A file system without a block device is named by its type and number."""
     # The last mount hides earlier mounts at the same point.

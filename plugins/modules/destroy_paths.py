@@ -24,7 +24,7 @@ short_description: Remove the files that the roles installed on a host, and pres
 description:
   - The paths come from inventory variables, and an install root may be a shared directory such as C(/opt). Install roots are therefore
     never removed recursively, and system directories are skipped with a warning.
-  - A mount point is emptied but not removed.
+  - A mount point is emptied but not removed. A file system that is mounted below a path is kept, with a warning.
 options:
   paths:
     description: Files, links and directories to remove recursively. Shell patterns are allowed.
@@ -94,7 +94,7 @@ def removable_entries(directory: Path) -> list[Path]:
 def is_mounted_directory(path: Path) -> bool:
     """Return whether a path is a directory on which a file system is mounted."""
     # In Python 3.11, is_mount is also true for a symlink to a directory on another file system.
-    return not path.is_symlink() and path.is_dir() and path.is_mount()
+    return not path.is_symlink() and path.is_dir() and (path.is_mount() or path.resolve() in mounts.mount_points())
 
 
 def remove(path: Path) -> bool:
@@ -133,12 +133,12 @@ class KeptPaths:
     mount_points: set[Path]
 
     @classmethod
-    def parse(cls, keep: Collection[str], mount_points: Collection[str]) -> KeptPaths:
+    def parse(cls, keep: Collection[str], mount_points: set[Path]) -> KeptPaths:
         """Return the paths of the option keep, together with their parent directories."""
         return cls(
             trees={Path(path) for path in keep if not path.endswith("/")},
             directories={directory for path in map(Path, keep) for directory in (path, *path.parents)},
-            mount_points=set(map(Path, mount_points)),
+            mount_points=mount_points,
         )
 
     def contains_mount(self, path: Path) -> bool:
@@ -174,7 +174,7 @@ def remove_targets(targets: list[Path], check_mode: bool) -> list[Path]:
 
 def remove_if_empty(directory: Path, targets: list[Path], check_mode: bool) -> bool:
     """Remove an empty directory, and return whether it was removed. In check mode, the `targets` count as already removed."""
-    if not directory.is_dir() or directory.is_symlink() or directory.is_mount() or shared(directory):
+    if not directory.is_dir() or directory.is_symlink() or is_mounted_directory(directory) or shared(directory):
         return False
     if check_mode:
         return all(entry in targets for entry in directory.iterdir())
@@ -188,7 +188,7 @@ def clear(
     paths: list[str], installed: list[str], emptied: list[str], check_mode: bool, keep: Collection[str] = ()
 ) -> tuple[list[str], list[str]]:
     """Return the paths that were removed, or would be in check mode, and the system directories that were skipped. Raises OSError."""
-    kept = KeptPaths.parse(keep, mounts.mounted(Path("/proc/self/mountinfo")))
+    kept = KeptPaths.parse(keep, mounts.mount_points())
     installations = [path for path in matches(installed) if (path / MARKER).is_file()]
     skipped = []
     targets: list[Path] = []
@@ -202,6 +202,12 @@ def clear(
         if directory not in kept.directories and remove_if_empty(directory, targets, check_mode):
             removed.append(directory)
     return [str(path) for path in dict.fromkeys(removed)], skipped
+
+
+def find_kept_mounts(paths: list[str]) -> list[Path]:
+    """Return the mount points below the paths that `clear` does not empty, because they are not among the paths themselves."""
+    targets = {resolve_parent(path) for path in matches(paths) if not shared(path)}
+    return sorted(mount_point for mount_point in mounts.mount_points() - targets if targets.intersection(mount_point.parents))
 
 
 def main() -> None:
@@ -219,6 +225,8 @@ def main() -> None:
         module.fail_json(msg=f"{error.filename} could not be removed: {error.strerror}")
     for path in skipped:
         module.warn(f"{path} is a system directory and was not removed. Remove Spark's or ZooKeeper's files from it manually.")
+    for mount_point in find_kept_mounts(given["paths"]):
+        module.warn(f"{mount_point} is a separate file system and was not emptied. If it holds the cluster's data, remove that manually.")
     module.exit_json(changed=bool(removed), removed=removed)
 
 

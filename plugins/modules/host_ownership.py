@@ -6,11 +6,12 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import record, takeover
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.survey import UNITS, Survey
@@ -97,11 +98,19 @@ def claim(host: Host, request: Mapping[str, Any], check: bool, systemctl: takeov
     return result
 
 
+def may_remove_home(host: Host, home: str, foreign: Iterable[str]) -> bool:
+    """Return whether a home has neither other software's files nor a mounted file system, which userdel would also empty."""
+    if any(f"{path}/".startswith(f"{home}/") for path in foreign):
+        return False
+    directory = host.at(home).resolve()
+    return not any(mount_point.is_relative_to(directory) for mount_point in mounts.mount_points())
+
+
 def inspect(host: Host, request: Mapping[str, Any]) -> dict[str, Any]:
     """Return what destroy.yml may remove and what it must keep."""
     survey = Survey(host, request)
     foreign, account = survey.foreign_paths(), survey.evidence["spark"].account
-    is_removable = account is not None and not any(f"{path}/".startswith(f"{account.pw_dir}/") for path in foreign)
+    is_removable = account is not None and may_remove_home(host, account.pw_dir, foreign)
     return {
         "units": [unit for unit in UNITS if survey.owns_unit(unit)],
         "accounts": survey.accounts(),

@@ -10,8 +10,9 @@ import pytest
 from other_users import NOBODY
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import system_directories
+from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.takeover import LOCAL_BACKUPS
-from ansible_collections.spark_ha.standalone.plugins.modules import destroy_paths
+from ansible_collections.spark_ha.standalone.plugins.modules import destroy_paths, host_ownership
 
 
 def clear(paths=(), emptied=(), keep=(), check_mode=False):
@@ -95,19 +96,29 @@ def test_check_mode_reports_no_change_for_an_emptied_mount_point(tmp_path, monke
     assert clear([tmp_path], check_mode=True) == []
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can mount a file system")
-@pytest.mark.parametrize("is_listed", [True, False], ids=["a scratch disk", "a user's mount"])
-def test_a_mount_below_a_removed_directory_is_emptied_only_if_it_is_listed(data, is_listed):
+@pytest.fixture(params=["tmpfs", "bind"])
+def disk(request, data):
+    """A mounted directory below `data`, with one file."""
     disk = data / "disks/first"
     disk.mkdir(parents=True)
-    if subprocess.run(["mount", "-t", "tmpfs", "test", disk], check=False).returncode:
-        pytest.skip("not applicable: this machine does not allow mounts")
-    try:
-        (disk / "rows").touch()
-        paths = [data, disk] if is_listed else [data]
-        assert clear(paths, check_mode=True) == clear(paths)
-        assert not (data / "file").exists()
-        assert (disk / "rows").exists() != is_listed
-        assert clear(paths) == []
-    finally:
-        subprocess.run(["umount", disk], check=True)
+    source = ["--bind", disk] if request.param == "bind" else ["-t", "tmpfs", "test"]
+    if subprocess.run(["mount", *source, disk], check=False).returncode:
+        pytest.skip("not applicable: this user or machine does not allow mounts")
+    (disk / "rows").touch()
+    yield disk
+    subprocess.run(["umount", disk], check=True)
+
+
+@pytest.mark.parametrize("is_listed", [True, False], ids=["a scratch disk", "a user's mount"])
+def test_a_mount_below_a_removed_directory_is_emptied_only_if_it_is_listed(data, disk, is_listed):
+    paths = [data, disk] if is_listed else [data]
+    assert clear(paths, check_mode=True) == clear(paths)
+    assert not (data / "file").exists()
+    assert (disk / "rows").exists() != is_listed
+    assert destroy_paths.find_kept_mounts(list(map(str, paths))) == ([] if is_listed else [disk])
+    assert clear(paths, emptied=[disk]) == []
+
+
+def test_a_home_that_contains_a_mount_is_kept(tmp_path, data, disk):
+    assert not host_ownership.may_remove_home(Host(), str(data), [])
+    assert host_ownership.may_remove_home(Host(), str(tmp_path / "other"), [])
