@@ -27,6 +27,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_t
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sizing import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import AutoSizeRequest
 from sparkd.config.loader import offered_cores, offered_memory_mb
 from sparkd.up import LocalCluster, free_ports
 
@@ -113,7 +114,7 @@ def _example_settings() -> tuple[Capacity, dict[str, str]]:
     """Return the offer and the properties that site.yml would compute for this machine from the example inventory."""
     defaults = written(yaml.safe_load((ROOT / "inventory/example/group_vars/all/main.yml").read_text())["spark_defaults"])
     decommissioning = written(yaml.safe_load((ROOT / "roles/cluster/vars/main/main.yml").read_text())["cluster_leaving_properties"])
-    request = auto_size.Request(cores=0, memory_mb=0, services_mb=SERVICES_MB, limits=True, properties=defaults)
+    request = AutoSizeRequest(cores=0, memory_mb=0, services_mb=SERVICES_MB, limits=True, properties=defaults)
     machine = Capacity(offered_cores(), offered_memory_mb() + 1024)
     sizes = auto_size.compute({"local": request}, {"local": machine}, defaults, None)
     print(*sizes.report, sep="\n")
