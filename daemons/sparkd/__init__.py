@@ -19,6 +19,6 @@ worker        the worker daemon
 
 from . import aliases
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 
 aliases.install()
