@@ -20,7 +20,7 @@ class PropertyOption:
     flag: str
     key: str
     help: str
-    #: The value's name in --help. The parser validates MEMORY and CORES, and accepts any text for other names.
+    #: The value's name in --help. The parser validates MEMORY, CORES and N, and accepts any text for other names.
     metavar: str
 
 

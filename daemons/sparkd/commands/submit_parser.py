@@ -108,7 +108,7 @@ class _Memory(argparse.Action):
 
 
 def _add_property_options(parser: argparse.ArgumentParser, options: Iterable[PropertyOption]) -> None:
-    validations: dict[str, dict[str, Any]] = {"MEMORY": {"action": _Memory}, "CORES": {"type": count(1)}}
+    validations: dict[str, dict[str, Any]] = {"MEMORY": {"action": _Memory}, "CORES": {"type": count(1)}, "N": {"type": count(1)}}
     for option in options:
         about = f"{option.help} (default: {option.key})"
         parser.add_argument(option.flag, dest=option.key, metavar=option.metavar, help=about, **validations.get(option.metavar, {}))

@@ -336,17 +336,18 @@ class Driver:
         """The resources and Spark version that a worker must have to run this driver.
 
         An empty version matches any worker. A non-JVM driver without a version gets the placeholder version "sparkd" (OWN), which only
-        sparkd workers offer.
+        sparkd workers offer. A feature that the driver needs replaces the version. Only the newest such feature is required, because a
+        worker that announces a feature also has the older ones.
         """
         description = self.description
-        line = UPLOADS if description.uploads else description.spark_line or ("" if description.kind == "jvm" else OWN)
+        version_or_feature = UPLOADS if description.uploads else description.spark_line or ("" if description.kind == "jvm" else OWN)
         if description.serial or description.grace_s is not None:
-            line = JOB_OPTIONS
-        if description.inherits_defaults and line in (OWN, UPLOADS, JOB_OPTIONS):
-            line = DEFAULTS
+            version_or_feature = JOB_OPTIONS
+        if description.inherits_defaults and version_or_feature in (OWN, UPLOADS, JOB_OPTIONS):
+            version_or_feature = DEFAULTS
         if description.disconnect_timeout_s is not None:
-            line = DISCONNECT_TIMEOUTS
-        return custom.shape_of(description.cores, description.memory_mb, line, custom.needs_of(description.resource_amounts))
+            version_or_feature = DISCONNECT_TIMEOUTS
+        return custom.shape_of(description.cores, description.memory_mb, version_or_feature, custom.needs_of(description.resource_amounts))
 
     @property
     def title(self) -> str:

@@ -81,11 +81,25 @@ class Preparer:
         except (StreamError, MessageError) as error:
             raise launch.LaunchError(f"the submission cannot be decoded: {error}") from error
         rotation = settings.logs_of(process.ref.kind)
-        limits = (rotation.max_bytes, rotation.keep, process.grace_s(settings.driver_terminate_timeout_s), rotation.interval_s)
-        more = (plan.worker_url, fetched, plan.authenticated, None if working == logs else working)
-        unit, description = self._unit(process, plan.files) if settings.launcher else None, process.description
-        environment = {**plan.environment, **(survivors.marker(logs) if process.supervise or (description and description.serial) else {})}
-        return ShimSpec(plan.argv, environment, logs, *limits, *more, unit, description is not None and description.kind == "python")
+        description = process.description
+        environment = dict(plan.environment)
+        if process.supervise or (description and description.serial):
+            environment |= survivors.marker(logs)
+        return ShimSpec(
+            argv=plan.argv,
+            environment=environment,
+            directory=logs,
+            log_max_bytes=rotation.max_bytes,
+            log_keep=rotation.keep,
+            log_interval_s=rotation.interval_s,
+            terminate_timeout_s=process.grace_s(settings.driver_terminate_timeout_s),
+            worker_url=plan.worker_url,
+            fetched=fetched,
+            authenticated=plan.authenticated,
+            working_directory=None if working == logs else working,
+            unit=self._unit(process, plan.files) if settings.launcher else None,
+            main_first=description is not None and description.kind == "python",
+        )
 
     def _unit(self, process: ActiveProcess, files: Mapping[str, str]) -> Unit:
         account, limit_mb = process.run_as.account if process.run_as else "", process.report.memory_mb if process.heap_mb else 0

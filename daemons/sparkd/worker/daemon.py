@@ -532,9 +532,6 @@ class Worker:
     def info(self) -> WorkerInfo:
         """Return the description that the worker registers with."""
         settings = self.settings
-        lines = self._pool.preparer.homes.lines()
-        own = (self._state.worker_id, settings.host, self._port, settings.cores, settings.memory_mb, self._web_ui())
-        out = self._decommissioned or self._drained
         features = (
             UPLOADS,
             FETCH,
@@ -544,14 +541,23 @@ class Worker:
             *([LIMITS] if settings.launcher else []),
             *([USERS] if settings.separate_users else []),
         )
-        more = (self._pool.health.why, self._drained, settings.resources, features, len(settings.masters), self._python[0])
         return WorkerInfo(
-            *own,
-            lines,
-            out,
-            "sparkd",
-            True,
-            *more,
+            id=self._state.worker_id,
+            host=settings.host,
+            port=self._port,
+            cores=settings.cores,
+            memory_mb=settings.memory_mb,
+            web_ui=self._web_ui(),
+            spark_lines=self._pool.preparer.homes.lines(),
+            decommissioned=self._decommissioned or self._drained,
+            protocol="sparkd",
+            finds_living=True,
+            ailment=self._pool.health.why,
+            drained=self._drained,
+            resources=settings.resources,
+            features=features,
+            masters=len(settings.masters),
+            python=self._python[0],
             python_version=self._python[1],
             older_masters=self._masters_without(JOB_OPTIONS),
             masters_without_defaults=self._masters_without(DEFAULTS),

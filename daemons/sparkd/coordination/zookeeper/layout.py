@@ -7,7 +7,7 @@ import math
 import re
 from dataclasses import dataclass
 
-from ...core.entities import DEFAULTS, DISCONNECT_TIMEOUTS, JOB_OPTIONS
+from ...core.entities import DEFAULTS, DISCONNECT_TIMEOUTS, JOB_OPTIONS, MASTER_FEATURES
 from ..api import MasterAddress, Misconfigured
 from .snapshot import SnapshotVersion
 
@@ -99,7 +99,8 @@ def encode_latch(
 ) -> bytes:
     """Serialize the data of a master's election znode: its address, process identity, snapshot version and lease length."""
     fields: dict[str, object] = {"host": me.host, "port": me.port, "web_ui": me.web_ui, "rest": me.rest}
-    fields |= {"pid": pid, "start": start, "boot": boot, JOB_OPTIONS: True, DEFAULTS: True, DISCONNECT_TIMEOUTS: True}
+    fields |= {"pid": pid, "start": start, "boot": boot}
+    fields |= dict.fromkeys(MASTER_FEATURES, True)
     if lease_s is not None:
         fields["lease_ms"] = math.ceil(1000 * lease_s)
     if snapshot is not None:

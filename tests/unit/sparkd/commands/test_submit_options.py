@@ -16,7 +16,7 @@ def describe(*argv):
 
 @pytest.mark.parametrize("option", PROPERTY_OPTIONS, ids=lambda option: option.flag)
 def test_a_property_option_overrides_conf(option):
-    value = {"MEMORY": "2g", "CORES": "2"}.get(option.metavar, "file:/value")
+    value = {"MEMORY": "2g", "CORES": "2", "N": "2"}.get(option.metavar, "file:/value")
     assert describe(option.flag, value, "--conf", f"{option.key}=1")["properties"][option.key] == value
 
 
