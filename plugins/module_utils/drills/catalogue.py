@@ -154,6 +154,14 @@ _SILENT: Mapping[str, Bounds] = {
     SPARKD: _failover(_session(2), _session(4), _session(3), job_stall=15, shell_answer=15),
     APACHE: _failover(_session(6), _session(36), _session(10), job_stall=20, shell_answer=25),
 }
+#: The leader's host may also be a worker. Its tasks run again only after the failover and the new leader's silence timeout.
+_TASKS_MOVE = Timeout(10, sessions=1, silence_timeouts=1)
+_TASKS_MOVE_AFTER_ELECTION = Timeout(10, sessions=1, silence_timeouts=1, sync_timeouts=1)
+#: Thresholds for a leader whose whole host becomes unreachable.
+_SILENT_HOST: Mapping[str, Bounds] = {
+    SPARKD: {**_SILENT[SPARKD], "max_job_stall_s": _TASKS_MOVE, "max_shell_answer_s": _TASKS_MOVE},
+    APACHE: _SILENT[APACHE],
+}
 #: Thresholds for drills that kill all masters. Recovery is measured from the restart of the first master.
 #: max_step_down_s is how long ALIVE responses may still arrive after the kill. 1 s is enough for responses that were already in transit.
 _ALL_MASTERS: Mapping[str, Bounds] = {
@@ -257,7 +265,7 @@ _ALL: tuple[Drill, ...] = (
         _FAILOVER,
         bounds={
             # The host, including its ZooKeeper server, has to boot first.
-            SPARKD: {**_SILENT[SPARKD], "max_standby_back_s": 60},
+            SPARKD: {**_SILENT_HOST[SPARKD], "max_standby_back_s": 60},
             APACHE: {**_SILENT[APACHE], "max_median_failover_s": _session(3), "max_standby_back_s": 120},
         },
         allowed=_CHANGES,
@@ -277,7 +285,12 @@ _ALL: tuple[Drill, ...] = (
         _FAILOVER,
         bounds={
             # The same thresholds as in the drill leader_power_cut, plus the time that ZooKeeper needs to elect its own new leader.
-            SPARKD: _failover(*map(_after_election, (2, 4, 3)), standby_back=60, job_stall=15, shell_answer=15),
+            SPARKD: _failover(
+                *map(_after_election, (2, 4, 3)),
+                standby_back=60,
+                job_stall=_TASKS_MOVE_AFTER_ELECTION,
+                shell_answer=_TASKS_MOVE_AFTER_ELECTION,
+            ),
             APACHE: {
                 **_failover(*map(_after_election, (6, 36, 10)), standby_back=120, job_stall=20, shell_answer=25),
                 "max_median_failover_s": _after_election(3),
@@ -298,7 +311,7 @@ _ALL: tuple[Drill, ...] = (
         "Disconnects the leader from ZooKeeper and all hosts except the controller, for longer than its session timeout.",
         steps_leader.leader_partition,
         _RETURNS,
-        bounds=_SILENT,
+        bounds=_SILENT_HOST,
         allowed=_TWO,
         needs=_ENSEMBLE,
         lab_only=(APACHE,),
@@ -315,7 +328,7 @@ _ALL: tuple[Drill, ...] = (
         "Disconnects the leader's host for longer than the session timeout. The leader can still reach its local ZooKeeper server.",
         steps_leader.leader_partition_server,
         _RETURNS,
-        bounds=_SILENT,
+        bounds=_SILENT_HOST,
         allowed=_TWO,
         needs=_ENSEMBLE,
         lab_only=(APACHE,),
