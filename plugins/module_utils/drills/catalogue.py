@@ -142,6 +142,17 @@ def _back(workers_: float, stall: float | Timeout | None = None, answer: float |
     return limits | ({} if stall is None else {"max_job_stall_s": stall}) | ({} if answer is None else {"max_shell_answer_s": answer})
 
 
+def _tasks_move(sync_timeouts: int = 0) -> Bounds:
+    """Return sparkd's thresholds for jobs after the loss of the leader's host, which may also be a worker.
+
+    The executors are replaced after the failover and the new leader's silence timeout. Jobs then get as much time as after a worker kill.
+    """
+    return {
+        "max_job_stall_s": Timeout(20, sessions=1, silence_timeouts=1, sync_timeouts=sync_timeouts),
+        "max_shell_answer_s": Timeout(30, sessions=1, silence_timeouts=1, sync_timeouts=sync_timeouts),
+    }
+
+
 #: Thresholds for a clean stop. The leader deletes its ZooKeeper election node before it exits, so no timeout has to expire.
 _HANDS_OVER: Mapping[str, Bounds] = {
     SPARKD: {"max_failover_s": 0.5, "max_median_failover_s": None},
@@ -154,14 +165,8 @@ _SILENT: Mapping[str, Bounds] = {
     SPARKD: _failover(_session(2), _session(4), _session(3), job_stall=15, shell_answer=15),
     APACHE: _failover(_session(6), _session(36), _session(10), job_stall=20, shell_answer=25),
 }
-#: The leader's host may also be a worker. Its tasks run again only after the failover and the new leader's silence timeout.
-_TASKS_MOVE = Timeout(10, sessions=1, silence_timeouts=1)
-_TASKS_MOVE_AFTER_ELECTION = Timeout(10, sessions=1, silence_timeouts=1, sync_timeouts=1)
 #: Thresholds for a leader whose whole host becomes unreachable.
-_SILENT_HOST: Mapping[str, Bounds] = {
-    SPARKD: {**_SILENT[SPARKD], "max_job_stall_s": _TASKS_MOVE, "max_shell_answer_s": _TASKS_MOVE},
-    APACHE: _SILENT[APACHE],
-}
+_SILENT_HOST: Mapping[str, Bounds] = {SPARKD: {**_SILENT[SPARKD], **_tasks_move()}, APACHE: _SILENT[APACHE]}
 #: Thresholds for drills that kill all masters. Recovery is measured from the restart of the first master.
 #: max_step_down_s is how long ALIVE responses may still arrive after the kill. 1 s is enough for responses that were already in transit.
 _ALL_MASTERS: Mapping[str, Bounds] = {
@@ -285,12 +290,7 @@ _ALL: tuple[Drill, ...] = (
         _FAILOVER,
         bounds={
             # The same thresholds as in the drill leader_power_cut, plus the time that ZooKeeper needs to elect its own new leader.
-            SPARKD: _failover(
-                *map(_after_election, (2, 4, 3)),
-                standby_back=60,
-                job_stall=_TASKS_MOVE_AFTER_ELECTION,
-                shell_answer=_TASKS_MOVE_AFTER_ELECTION,
-            ),
+            SPARKD: {**_failover(*map(_after_election, (2, 4, 3)), standby_back=60), **_tasks_move(sync_timeouts=1)},
             APACHE: {
                 **_failover(*map(_after_election, (6, 36, 10)), standby_back=120, job_stall=20, shell_answer=25),
                 "max_median_failover_s": _after_election(3),

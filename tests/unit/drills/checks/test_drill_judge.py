@@ -218,7 +218,7 @@ def test_power_cut_of_both_leaders_has_thresholds_from_the_timeouts(
 def test_jobs_may_wait_for_the_failover_and_the_silence_timeout_after_the_leaders_host_is_lost(name: str) -> None:
     example = {"session_s": 12, "silence_timeout_s": 15, "zookeeper_sync_s": 10}
     found = effective_bounds(bounds(DRILLS[name], "sparkd"), SETTINGS | example, {})
-    assert found["max_job_stall_s"] == found["max_shell_answer_s"] > found["max_failover_s"] + example["silence_timeout_s"]
+    assert found["max_shell_answer_s"] > found["max_job_stall_s"] > found["max_failover_s"] + example["silence_timeout_s"]
 
 
 def test_zookeeper_server_loss_expects_no_leader_change() -> None:
