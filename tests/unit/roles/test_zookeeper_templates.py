@@ -72,6 +72,7 @@ def test_options() -> None:
 def test_with_tls_every_port_requires_a_certificate_of_the_ca() -> None:
     settings = render(zookeeper_tls=True, zookeeper_admin_enabled=True, cluster_zookeeper_ca="/ca", cluster_zookeeper_server_key="/key")
     assert {"clientPort", "secureClientPort", "portUnification", "client.portUnification"} & set(settings) == {"secureClientPort"}
+    assert settings["leader.closeSocketAsync"] == settings["learner.closeSocketAsync"] == "true"
     assert (settings["sslQuorum"], settings["admin.enableServer"]) == ("true", "false")
     for prefix in ("ssl", "ssl.quorum"):
         assert settings.get(f"{prefix}.clientAuth", "need") == "need"
