@@ -1,4 +1,4 @@
-"""Measures uploads on a secure cluster with the example inventory's session timeout. The requirements come from the package index."""
+"""Measures uploads on a secure cluster with the short session timeout. The requirements come from the package index."""
 
 from __future__ import annotations
 
