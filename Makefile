@@ -194,8 +194,8 @@ connectors: tools-check-java-connectors ## Test S3, Iceberg, Delta Lake, Kafka a
 dead-host: tools-check ## Test the recipes for streams and scheduled jobs on a new secure lab that loses a host for good (needs root)
 	@$(stage) "Dead host-" pytest -v -s tests/dead_host
 
-.PHONY: upgrade-example
-upgrade-example: tools-check ## Upgrade the example inventory of PREVIOUS_RELEASE on a new lab while jobs run (needs root)
+.PHONY: example-upgrade
+example-upgrade: tools-check ## Upgrade the example inventory of PREVIOUS_RELEASE on a new lab while jobs run (needs root)
 	@$(stage) "Upgrade of the example-" pytest -v -s -x tests/upgrade
 
 .PHONY: keycloak
