@@ -1,5 +1,5 @@
 ---
-# The files that each role installs on the hosts. scripts/generate writes them into the role READMEs, and tests/unit/roles/test_role_files.py
+# The files that each role installs on the hosts. scripts/generate writes them into the role READMEs, and test_role_files.py
 # compares them with the code. An entry of `from` is PATH or PATH:NAME, where NAME is a function or a variable.
 
 python:
