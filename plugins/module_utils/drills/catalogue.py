@@ -142,17 +142,6 @@ def _back(workers_: float, stall: float | Timeout | None = None, answer: float |
     return limits | ({} if stall is None else {"max_job_stall_s": stall}) | ({} if answer is None else {"max_shell_answer_s": answer})
 
 
-def _tasks_move(sync_timeouts: int = 0) -> Bounds:
-    """Return sparkd's thresholds for jobs after the loss of the leader's host, which may also be a worker.
-
-    The executors are replaced after the failover and the new leader's silence timeout. Jobs then get as much time as after a worker kill.
-    """
-    return {
-        "max_job_stall_s": Timeout(20, sessions=1, silence_timeouts=1, sync_timeouts=sync_timeouts),
-        "max_shell_answer_s": Timeout(30, sessions=1, silence_timeouts=1, sync_timeouts=sync_timeouts),
-    }
-
-
 #: Thresholds for a clean stop. The leader deletes its ZooKeeper election node before it exits, so no timeout has to expire.
 _HANDS_OVER: Mapping[str, Bounds] = {
     SPARKD: {"max_failover_s": 0.5, "max_median_failover_s": None},
@@ -165,8 +154,6 @@ _SILENT: Mapping[str, Bounds] = {
     SPARKD: _failover(_session(2), _session(4), _session(3), job_stall=15, shell_answer=15),
     APACHE: _failover(_session(6), _session(36), _session(10), job_stall=20, shell_answer=25),
 }
-#: Thresholds for a leader whose whole host becomes unreachable.
-_SILENT_HOST: Mapping[str, Bounds] = {SPARKD: {**_SILENT[SPARKD], **_tasks_move()}, APACHE: _SILENT[APACHE]}
 #: Thresholds for drills that kill all masters. Recovery is measured from the restart of the first master.
 #: max_step_down_s is how long ALIVE responses may still arrive after the kill. 1 s is enough for responses that were already in transit.
 _ALL_MASTERS: Mapping[str, Bounds] = {
@@ -270,7 +257,7 @@ _ALL: tuple[Drill, ...] = (
         _FAILOVER,
         bounds={
             # The host, including its ZooKeeper server, has to boot first.
-            SPARKD: {**_SILENT_HOST[SPARKD], "max_standby_back_s": 60},
+            SPARKD: {**_SILENT[SPARKD], "max_standby_back_s": 60},
             APACHE: {**_SILENT[APACHE], "max_median_failover_s": _session(3), "max_standby_back_s": 120},
         },
         allowed=_CHANGES,
@@ -290,7 +277,7 @@ _ALL: tuple[Drill, ...] = (
         _FAILOVER,
         bounds={
             # The same thresholds as in the drill leader_power_cut, plus the time that ZooKeeper needs to elect its own new leader.
-            SPARKD: {**_failover(*map(_after_election, (2, 4, 3)), standby_back=60), **_tasks_move(sync_timeouts=1)},
+            SPARKD: _failover(*map(_after_election, (2, 4, 3)), standby_back=60, job_stall=15, shell_answer=15),
             APACHE: {
                 **_failover(*map(_after_election, (6, 36, 10)), standby_back=120, job_stall=20, shell_answer=25),
                 "max_median_failover_s": _after_election(3),
@@ -311,7 +298,7 @@ _ALL: tuple[Drill, ...] = (
         "Disconnects the leader from ZooKeeper and all hosts except the controller, for longer than its session timeout.",
         steps_leader.leader_partition,
         _RETURNS,
-        bounds=_SILENT_HOST,
+        bounds=_SILENT,
         allowed=_TWO,
         needs=_ENSEMBLE,
         lab_only=(APACHE,),
@@ -328,7 +315,7 @@ _ALL: tuple[Drill, ...] = (
         "Disconnects the leader's host for longer than the session timeout. The leader can still reach its local ZooKeeper server.",
         steps_leader.leader_partition_server,
         _RETURNS,
-        bounds=_SILENT_HOST,
+        bounds=_SILENT,
         allowed=_TWO,
         needs=_ENSEMBLE,
         lab_only=(APACHE,),

@@ -214,13 +214,6 @@ def test_power_cut_of_both_leaders_has_thresholds_from_the_timeouts(
     assert tuple(found[f"max_{name}_s"] for name in ("failover", "median_failover", "first_submission", "workers_back")) == expected
 
 
-@pytest.mark.parametrize("name", ["leader_power_cut", "leader_power_cut_both", "leader_partition", "leader_partition_server"])
-def test_jobs_may_wait_for_the_failover_and_the_silence_timeout_after_the_leaders_host_is_lost(name: str) -> None:
-    example = {"session_s": 12, "silence_timeout_s": 15, "zookeeper_sync_s": 10}
-    found = effective_bounds(bounds(DRILLS[name], "sparkd"), SETTINGS | example, {})
-    assert found["max_shell_answer_s"] > found["max_job_stall_s"] > found["max_failover_s"] + example["silence_timeout_s"]
-
-
 def test_zookeeper_server_loss_expects_no_leader_change() -> None:
     for name in ("zookeeper_follower_loss", "zookeeper_leader_loss"):
         assert DRILLS[name].changes == (0, 0) and "leader_changes" in DRILLS[name].checks
