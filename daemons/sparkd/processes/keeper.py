@@ -1,6 +1,7 @@
-"""An alias for shim.py under its former name.
+"""The script that starts a shim, and an alias for shim.py under its former name.
 
-Old code may import this module. A worker of an earlier release also runs this file between an upgrade and its own restart.
+Python compiles a script at every start, and keeps its syntax tree until it exits. Importing shim.py from this short script therefore saves
+about 2 MB in every shim. Old code may import this module, and a worker of an earlier release may run either file.
 """
 
 from __future__ import annotations

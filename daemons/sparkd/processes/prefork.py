@@ -11,6 +11,7 @@ from pathlib import Path
 
 from . import shim
 
+SCRIPT = Path(__file__).with_name("keeper.py")
 RESPONSE_TIMEOUT_S = 30.0  # Timeout for a shim's startup response. A shim that is paused or blocked on disk I/O may never respond.
 
 
@@ -75,7 +76,7 @@ class ShimLauncher:
 
 def _popen() -> subprocess.Popen[bytes]:
     return subprocess.Popen(
-        [sys.executable, "-I", "-S", shim.__file__, "-", shim.KNOWN_AS],
+        [sys.executable, "-I", "-S", SCRIPT, "-", shim.KNOWN_AS],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.DEVNULL,

@@ -1,6 +1,6 @@
 """The shim, which runs one command on behalf of a worker so that the command survives a worker crash, restart or upgrade.
 
-Usage: `python -I -S shim.py SPEC`. If SPEC is "-", the shim reads the path from stdin and exits if stdin is empty (prefork.py). The shim
+Usage: `python -I -S keeper.py SPEC`. If SPEC is "-", the shim reads the path from stdin and exits if stdin is empty (prefork.py). The shim
 may import only the standard library and verifier.py.
 
 The shim detaches (double fork, new session), starts the command in its own session and working directory, and copies the output to rotated

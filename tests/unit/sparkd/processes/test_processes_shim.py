@@ -160,9 +160,9 @@ async def test_shim_uses_little_memory(tmp_path: Path) -> None:
     assert await run.find() is None and run.started is not None
     status = Path(f"/proc/{run.started.keeper_pid}/status").read_text()
     resident = next(int(line.split()[1]) for line in status.splitlines() if line.startswith("VmRSS"))
-    assert resident < 12 * 1024
     run.terminate()
     await run.wait()
+    assert resident < 12 * 1024
 
 
 async def test_new_worker_adopts_the_run_and_gets_its_exit(tmp_path: Path) -> None:
@@ -340,7 +340,7 @@ async def test_earlier_release_can_start_and_find_current_shims(tmp_path: Path) 
     run = Run(tmp_path / "1-1")
     await run.start(shell(tmp_path, "sleep 1000"))
     assert await run.find() is None and run.started is not None
-    assert b"/shim.py\0-\0keeper.py\0" in Path(f"/proc/{run.started.keeper_pid}/cmdline").read_bytes()
+    assert b"/keeper.py\0-\0keeper.py\0" in Path(f"/proc/{run.started.keeper_pid}/cmdline").read_bytes()
     run.kill()
     await run.wait()
     again = tmp_path / "2-1/spec.json"
