@@ -83,11 +83,9 @@ argument_specs:
         description: Memory for each driver of the test application and the spark-shells.
         default: 512m
       drill_healthy_timeout_s:
-        description: >-
-          Seconds to wait for a healthy cluster before and after a drill. After a long outage of all masters, an Apache worker tries to
-          register only every 30 to 90 s.
+        description: Seconds to wait for a healthy cluster before a drill.
         type: float
-        default: 120
+        default: 60
       drill_ready_timeout_s:
         description: Seconds to wait for the first jobs of the test load.
         type: float

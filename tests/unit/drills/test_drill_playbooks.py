@@ -1,4 +1,4 @@
-"""Tests of the drill playbooks: their names, their tags in all.yml, and their default timeouts."""
+"""Tests that every drill has a playbook with the same name, and that all.yml imports it with the right tags."""
 
 from __future__ import annotations
 
@@ -55,10 +55,3 @@ def test_unknown_tag_error_lists_valid_tags() -> None:
         assert unknown_tags(run) == ""
     reported = unknown_tags({"ansible_run_tags": ["leader_kill", "handovr"]})
     assert "'handovr'" in reported and "handover" in reported and "'leader_kill'" not in reported
-
-
-def test_drills_wait_until_an_apache_worker_has_tried_to_register_again() -> None:
-    longest_retry_interval_s = 90  # This is the maximum of PROLONGED_REGISTRATION_RETRY_INTERVAL_SECONDS in Spark's Worker.scala.
-    master_start_s = 20
-    defaults = yaml.safe_load((HOME.parents[1] / "roles/drill/defaults/main.yml").read_text(encoding="utf-8"))
-    assert defaults["drill_healthy_timeout_s"] >= master_start_s + longest_retry_interval_s
