@@ -66,6 +66,12 @@ CONTRAST = """() => {
 }"""
 
 
+def low_contrast_text(page: Page) -> list[str]:
+    # After a click, Playwright can find the new page's text before the stylesheet has loaded.
+    page.wait_for_load_state("load")
+    return page.evaluate(CONTRAST)
+
+
 class Loop:
     """An event loop in a background thread, because Playwright occupies the main thread."""
 
@@ -173,7 +179,7 @@ def test_every_page_is_legible(page: Page, loop: Loop, width: int, scheme: str) 
         page.goto(url)
         expect(page.locator("#live")).to_have_text("live")
         assert page.evaluate("document.documentElement.scrollWidth") <= width, url
-        assert page.evaluate(CONTRAST) == [], url
+        assert low_contrast_text(page) == [], url
         assert page.locator("h1").count() == 1
         for button in page.get_by_role("button").all():
             assert button.get_attribute("aria-label") or button.inner_text()
@@ -583,7 +589,7 @@ def test_login_logout_and_revocation_through_a_failover(browser: BrowserContext,
         urls = {master.name: f"https://127.0.0.1:{master.web}" for master in cluster.ports.masters}
         new = next(url for name, url in urls.items() if name != old)
         with logged_in(browser, "otto", urls[old]) as otto, logged_in(browser, "vera", urls[old]) as vera:
-            assert not otto.evaluate(CONTRAST) and otto.evaluate("document.cookie") == ""
+            assert not low_contrast_text(otto) and otto.evaluate("document.cookie") == ""
             copied = vera.context.cookies()
 
             def slowly(route) -> None:  # The open page notices the end of its session before the response arrives.
@@ -594,7 +600,7 @@ def test_login_logout_and_revocation_through_a_failover(browser: BrowserContext,
             vera.route("**/logout", slowly)
             vera.get_by_role("button", name="Log out").click()
             expect(vera.get_by_role("alert")).to_have_text("You have logged out.")
-            assert not vera.evaluate(CONTRAST) and not vera.context.cookies()
+            assert not low_contrast_text(vera) and not vera.context.cookies()
             cluster.kill(old, restart=False)
             otto.locator("#notice").get_by_role("link").click()
             expect(otto.locator(".headline .state")).to_have_text("ALIVE")
