@@ -19,7 +19,7 @@ drill_submit_after_s: 2 # Seconds that the test load continues after the recover
 drill_interval_ms: 50 # The observer's polling interval for each master and ZooKeeper server, in milliseconds.
 drill_executor_memory: 512m # Memory for each executor of the test load.
 drill_driver_memory: 512m # Memory for each driver of the test application and the spark-shells.
-drill_healthy_timeout_s: 60 # Seconds to wait for a healthy cluster before a drill.
+drill_healthy_timeout_s: 60 # Seconds to wait for a healthy cluster before and after a drill.
 drill_ready_timeout_s: 180 # Seconds to wait for the first jobs of the test load.
 drill_recover_timeout_s: 180 # Seconds to wait for the cluster to recover.
 drill_newcomer_timeout_s: 180 # Seconds to wait for a new application to run a job and exit.

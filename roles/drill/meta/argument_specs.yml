@@ -83,7 +83,7 @@ argument_specs:
         description: Memory for each driver of the test application and the spark-shells.
         default: 512m
       drill_healthy_timeout_s:
-        description: Seconds to wait for a healthy cluster before a drill.
+        description: Seconds to wait for a healthy cluster before and after a drill.
         type: float
         default: 60
       drill_ready_timeout_s:
