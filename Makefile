@@ -188,23 +188,23 @@ interop: tools-check-java-browser-haproxy-connectors ## Run applications of all 
 
 .PHONY: connectors
 connectors: tools-check-java-connectors ## Test S3, Iceberg, Delta Lake, Kafka and PostgreSQL on a new secure lab (needs root and micromamba)
-	@$(stage) "Connectors-" pytest -v $(slowest) tests/connectors
+	@$(stage) "Connectors-" pytest -v $(slowest) tests/lab/connectors
 
 .PHONY: dead-host
 dead-host: tools-check ## Test the recipes for streams and scheduled jobs on a new secure lab that loses a host for good (needs root)
-	@$(stage) "Dead host-" pytest -v -s tests/dead_host
+	@$(stage) "Dead host-" pytest -v -s tests/lab/dead_host
 
 .PHONY: example-upgrade
 example-upgrade: tools-check ## Upgrade the example inventory of PREVIOUS_RELEASE on a new lab while jobs run (needs root)
-	@$(stage) "Upgrade of the example-" pytest -v -s -x tests/upgrade
+	@$(stage) "Upgrade of the example-" pytest -v -s -x tests/lab/upgrade
 
 .PHONY: keycloak
 keycloak: downloads tools-check-haproxy ## Test single sign-on with Keycloak on a new lab host (needs root, Maven and oauth2-proxy)
-	@$(stage) "Keycloak-" pytest -v $(slowest) tests/keycloak
+	@$(stage) "Keycloak-" pytest -v $(slowest) tests/lab/keycloak
 
 .PHONY: changing-hosts
 changing-hosts: downloads ## Test package updates, an upgrade to Debian 13, and the replacement of a host on a new secure lab (needs root)
-	@$(stage) "Changing hosts-" pytest -v -s -x tests/changing_hosts
+	@$(stage) "Changing hosts-" pytest -v -s -x tests/lab/changing_hosts
 
 .PHONY: differential
 differential: tools-check-java ## Compare Apache's Master with sparkd's core on 1,000 random event sequences (about 6 minutes)

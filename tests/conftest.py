@@ -16,6 +16,8 @@ from hypothesis import HealthCheck, settings
 from yaml.constructor import SafeConstructor
 
 pytest_plugins = ["leftovers", "other_users", "strict_skips"]
+# The lab scenarios create containers, so pytest collects them only if the command line names a path in tests/lab.
+collect_ignore = ["lab"]
 
 ROOT = Path(__file__).resolve().parent.parent
 

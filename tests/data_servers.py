@@ -206,4 +206,4 @@ def kafka(directory, host, ivy):
     java = ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{directory}/jars/*"]
     subprocess.run([*java, "kafka.tools.StorageTool", "format", "-t", "test", "-c", "kafka.properties"], cwd=directory, check=True)
     with running([*java, "kafka.Kafka", "kafka.properties"], directory / "kafka.log", (host, port), cwd=directory):
-        yield f"{host}:{port}", [*java, ROOT / "tests/connectors/Produce.java", f"{host}:{port}"]
+        yield f"{host}:{port}", [*java, ROOT / "tests/lab/connectors/Produce.java", f"{host}:{port}"]

@@ -58,6 +58,6 @@ def test_a_job_without_any_s3_settings_uses_the_clusters_buckets_and_its_own(tmp
         assert "SparkListenerApplicationEnd" in events
         assert [key for pair in s3.keys.values() for key in pair if key in events + done.stderr] == []
 
-        if version != "3.5.10":  # tests/connectors/test_tables.py has the other cases.
+        if version != "3.5.10":  # tests/lab/connectors/test_tables.py has the other cases.
             append_twice(home, s3, "s3a://lake/data/appends", applications=1)
             assert s3.column("lake/data/appends") == APPENDED

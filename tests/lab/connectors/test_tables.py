@@ -9,7 +9,6 @@ import sys
 from pathlib import Path
 
 import pytest
-from data_lab import HERE, QUICK
 from data_servers import NO_METADATA, S3, postgresql, recipes, seaweedfs
 from local_path_jobs import submit
 from pyarrow.dataset import dataset
@@ -17,6 +16,8 @@ from s3_jobs import APPENDED, append_twice, install
 from unshared_cluster import UnsharedCluster
 
 from sparkd.config import files
+
+from .data_services import HERE, QUICK
 
 pytestmark = pytest.mark.usefixtures("orphans")
 all_versions = pytest.mark.parametrize("spark", ["3.5.10", "4.1.4", "4.3.0"], indirect=True)

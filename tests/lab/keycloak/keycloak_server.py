@@ -1,26 +1,22 @@
 """Keycloak on a lab host. Keycloak must not run directly on this machine, because its build step connects to the system's D-Bus."""
 
-import contextlib
 import hashlib
 import json
 import ssl
-import subprocess
-import time
 import urllib.error
 import urllib.parse
 import urllib.request
 from typing import NamedTuple
 
-from data_servers import CACHE, ROOT
+from data_servers import CACHE
+from labs import NETWORK, run, until
 
 VERSION = "26.7.3"
 SHA256 = "77657f30b7e90d70f727712ce1c967f430fd6a5e9f458d32d8c6df0635345f47"
 HOST = "spark-keycloak"
-NETWORK = "192.168.97"
 ADDRESS = f"{NETWORK}.10"
 URL = f"https://{ADDRESS}:8443"
 ISSUER = f"{URL}/realms/company"
-START_TIMEOUT_S = 600
 MANY_GROUPS = [f"/department-of-data-engineering-{number:03}" for number in range(150)]
 GROUPS = {"ada": [], "olga": ["/ops"], "vic": ["/staff"], "eve": ["/sales"], "unverified": ["/ops"], "many": [*MANY_GROUPS, "/ops"]}
 
@@ -73,12 +69,6 @@ class Keycloak:
         assert response.status in (201, 204), response
 
 
-def run(*command, cwd=ROOT):
-    done = subprocess.run(list(map(str, command)), cwd=cwd, stdin=subprocess.DEVNULL, capture_output=True, text=True)
-    assert done.returncode == 0, done.stdout[-6000:] + done.stderr[-6000:]
-    return done.stdout
-
-
 def download(directory):
     archive = CACHE / f"keycloak-quarkus-dist-{VERSION}.tar.gz"
     if not archive.exists():
@@ -122,32 +112,9 @@ def realm_definition(secret, proxy_url):
     return {"realm": "company", "enabled": True, "groups": groups, "users": users, "clients": [client]}
 
 
-@contextlib.contextmanager
-def lab_host(directory, volumes):
-    keys = directory / ".lab/keycloak"
-    variables = {
-        "ansible_host": ADDRESS,
-        "ansible_user": "admin",
-        "ansible_ssh_private_key_file": f"{keys}/id_ed25519",
-        "ansible_ssh_common_args": f"-o UserKnownHostsFile={keys}/known_hosts",
-        "lab_name": keys.name,
-        "lab_subnet": f"{NETWORK}.0/24",
-        "lab_volumes": volumes,
-    }
-    inventory = directory / "hosts.json"
-    inventory.write_text(json.dumps({"all": {"hosts": {HOST: variables}}}))
-    try:
-        run("ansible-playbook", "-i", inventory, "playbooks/lab/up.yml")
-        yield
-    finally:
-        run("ansible-playbook", "-i", inventory, "playbooks/lab/down.yml")
-
-
-@contextlib.contextmanager
-def keycloak(directory, authority, secret, proxy_url):
-    """Yield a `Keycloak` that has the realm `company`. The server's log is keycloak-VERSION/log in `directory`."""
-    run("tar", "-C", directory, "-xf", download(directory))
-    home = directory / f"keycloak-{VERSION}"
+def start_keycloak(lab, home, authority, secret, proxy_url):
+    """Return a `Keycloak` that has the realm `company`. The host mounts the empty directory `home` at /opt/keycloak."""
+    run("tar", "-C", home, "--strip-components=1", "-xf", download(home))
     (home / "data/import").mkdir(parents=True)
     (home / "data/import/company-realm.json").write_text(json.dumps(realm_definition(secret, proxy_url)))
     key, header, certificate = authority.issue("keycloak", [ADDRESS], client=False).read_text().partition("-----BEGIN CERTIFICATE")
@@ -162,13 +129,9 @@ def keycloak(directory, authority, secret, proxy_url):
         "JAVA_OPTS_APPEND": "-XX:TieredStopAtLevel=1",
     }
     (home / "environment").write_text("".join(f"{name}={value}\n" for name, value in environment.items()))
-    with lab_host(directory, [f"{home}:/opt/keycloak"]):
-        run("podman", "exec", HOST, "sh", "-c", "apt-get -q update && apt-get -qy --no-install-recommends install default-jre-headless")
-        unit = ["--unit=keycloak", "-p", "EnvironmentFile=/opt/keycloak/environment", "-p", "StandardOutput=file:/opt/keycloak/log"]
-        run("podman", "exec", HOST, "systemd-run", *unit, "/opt/keycloak/bin/kc.sh", "start-dev", "--import-realm", "--db=dev-mem")
-        server = Keycloak(authority.file, secret)
-        deadline = time.monotonic() + START_TIMEOUT_S
-        while not server.is_ready():
-            assert time.monotonic() < deadline, f"Keycloak did not start; see {home}/log"
-            time.sleep(2)
-        yield server
+    lab.on_host(HOST, "apt-get -q update && apt-get -qy --no-install-recommends install default-jre-headless")
+    unit = "--unit=keycloak -p EnvironmentFile=/opt/keycloak/environment -p StandardOutput=file:/opt/keycloak/log"
+    lab.on_host(HOST, f"systemd-run {unit} /opt/keycloak/bin/kc.sh start-dev --import-realm --db=dev-mem")
+    server = Keycloak(authority.file, secret)
+    until(server.is_ready, f"Keycloak to start; see {home}/log")
+    return server

@@ -1,0 +1,75 @@
+"""The servers, settings and client that both connector scenarios use. The servers listen on this machine's address in the lab."""
+
+import contextlib
+import os
+import secrets
+import shutil
+from dataclasses import dataclass
+from pathlib import Path
+
+import data_servers
+from data_servers import NO_METADATA
+from labs import GATEWAY, Lab, run
+
+HERE = Path(__file__).parent
+QUICK = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
+#: The S3 client must not query a cloud's metadata service. JVMs skip the optimizing compiler, because they share this machine's CPUs.
+ENVIRONMENT = NO_METADATA | {"JAVA_TOOL_OPTIONS": QUICK}
+WORKERS = ("spark-b", "spark-c")
+GROUPS = {
+    # With two workers, an executor that is not on the driver's host is on a known host.
+    "spark_workers": {host: {} for host in WORKERS},
+    # Jobs write event logs to S3 only if the cluster has a history server.
+    "spark_history": {"spark-a": {}},
+}
+VARIABLES = {
+    # The tests check which tables and credentials another user can read.
+    "spark_separate_users": True,
+    "spark_web_users": {"ada": {"role": "submitter", "grants": ["history", "connect"]}, "bob": {"role": "submitter"}},
+}
+DATABASE_SETUP = [
+    "CREATE TABLE orders AS SELECT id, id % 5 AS day FROM generate_series(0, 99999) id",
+    "CREATE DATABASE iceberg",
+    "CREATE DATABASE metastore",
+]
+
+
+@dataclass
+class Servers:
+    s3: data_servers.S3
+    #: PostgreSQL's address and password.
+    database: str
+    password: str
+    #: The inventory variables of the deployed recipes.
+    recipes: dict
+
+
+@contextlib.contextmanager
+def deploy_with_recipes(lab: Lab, directory: Path, headings: list[str]):
+    """Start S3 and PostgreSQL, deploy the cluster with some recipes of docs/data.md, and yield the `Servers`."""
+    password = secrets.token_hex()
+    with (
+        data_servers.seaweedfs(directory, GATEWAY) as s3,
+        data_servers.postgresql(directory / "postgresql.log", GATEWAY, password, DATABASE_SETUP) as database,
+    ):
+        recipes = data_servers.recipes(headings, s3, {"db.example.com": database})
+        lab.set_variables(recipes | {"vault_catalog_password": password, "spark_environment": ENVIRONMENT})
+        lab.deploy()
+        lab.write_bundle("bob")
+        yield Servers(s3, database, password, recipes)
+
+
+class Laptop:
+    """Runs a user's commands on this machine, in a copy of the directory `project`."""
+
+    def __init__(self, lab: Lab, directory: Path):
+        self.lab = lab
+        self.project = shutil.copytree(HERE / "project", directory / "project")
+
+    def shell(self, *command, bundle="ada", scripts=("env.sh",), **variables) -> str:
+        """Run a command with a client bundle and additional environment variables, and return its output."""
+        environ = os.environ | ENVIRONMENT | {"SPARK_LOCAL_IP": GATEWAY} | variables
+        return run(*self.lab.bundle_command(*command, bundle=bundle, scripts=scripts), cwd=self.project, env=environ)
+
+    def submit(self, *arguments, bundle="ada") -> str:
+        return self.shell("sparkd", "submit", "--working-dir", ".", *arguments, bundle=bundle).strip()

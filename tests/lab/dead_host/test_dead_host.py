@@ -1,0 +1,115 @@
+"""The recipes of docs/streams.md on the example inventory, when the host of the leader and of both drivers loses power for good."""
+
+import json
+import re
+import subprocess
+import time
+from pathlib import Path
+
+import pytest
+from labs import committed_rows, run, until
+
+PROJECT = Path(__file__).with_name("project")
+VICTIM, SURVIVORS = "spark-a", ("spark-b", "spark-c")
+DISCONNECT_TIMEOUT_S = 120
+SMALL = ["--executor-cores", "1", "--total-executor-cores", "1", "--working-dir", "."]
+NIGHTLY = ["--follow", "--exclusive", "nightly", "--retries", "2", "--timeout", "3h", "--disconnect-timeout", f"{DISCONNECT_TIMEOUT_S}s"]
+STREAM = ["--supervise", "--exclusive", "orders", "--replace", "--grace-period", "60s", "--queue", "streams"]
+STREAM += ["--conf", "spark.dynamicAllocation.enabled=false"]
+
+
+def submit_command(lab, options, program, name, *arguments):
+    """Create a job's shared directory, and return the command that submits the job."""
+    lab.shared_directory(name)
+    return lab.bundle_command("sparkd", "submit", *options, *SMALL, "--py", program, "--", f"/srv/shared/{name}", *arguments)
+
+
+def deploy_stream(lab, version):
+    return run(*submit_command(lab, STREAM, "stream.py", "orders", version), cwd=PROJECT).strip()
+
+
+def worker_state(lab, host):
+    return next(worker["state"] for worker in lab.client.workers() if worker["host"] == lab.hosts[host])
+
+
+def batch_rows(lab, name):
+    paths = (lab.shared / name / "rows").glob("part-*")
+    return sorted(json.loads(line)["value"] for path in paths for line in path.read_text().splitlines())
+
+
+def stream_rows(lab):
+    return committed_rows(lab.shared / "orders/rows")
+
+
+def print_pause(lab, title, began, driver_id, name, last_steps):
+    """Print the seconds of each step from an event until a job has recovered."""
+    steps = {
+        "the next attempt was launched": lab.client.driver(driver_id)["launched_ms"] / 1000,
+        "its Spark session was ready": (lab.shared / name / "session").stat().st_mtime,
+        **last_steps,
+    }
+    print(f"\n{title}")
+    previous = began
+    for step, moment in sorted(steps.items(), key=lambda item: item[1]):
+        print(f"{moment - began:7.1f} s  (+{moment - previous:5.1f} s)  {step}")
+        previous = moment
+
+
+def start_everything_on_one_host(lab):
+    """Return the ids of the stream and the batch, and the process that follows the batch."""
+    for host in SURVIVORS:
+        lab.on_host(host, "systemctl stop spark-worker")
+    while (leader := lab.leader()) != VICTIM:
+        lab.on_host(leader, "systemctl restart spark-master")
+    stream = deploy_stream(lab, 1)
+    command = submit_command(lab, [*NIGHTLY, "--request-id", "night-1"], "load.py", "night-1", "stall")
+    follower = subprocess.Popen(command, cwd=PROJECT, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+    batch = next(match[0] for line in follower.stderr if (match := re.search(r"driver-[\d-]+", line)))
+    until(lambda: (lab.shared / "night-1/stalled").exists() and stream_rows(lab), "both jobs to write")
+    for host in SURVIVORS:
+        lab.on_host(host, "systemctl start spark-worker")
+    return stream, batch, follower
+
+
+@pytest.mark.lab_last
+def test_both_recipes_recover_without_a_manual_step(lab):
+    stream, batch, follower = start_everything_on_one_host(lab)
+    with follower:
+        try:
+            # A restart replaces the directory below /run through which the worker postpones the disconnect timeout.
+            lab.on_host(VICTIM, "systemctl restart spark-worker")
+            time.sleep(DISCONNECT_TIMEOUT_S + 10)
+            for driver in map(lab.client.driver, (stream, batch)):
+                assert (driver["state"], driver["attempt"], lab.host_at(driver["worker_address"])) == ("RUNNING", 1, VICTIM)
+            assert lab.leader() == VICTIM
+
+            run("podman", "kill", VICTIM)
+            cut = time.time()
+            until(lambda: lab.leader() != VICTIM, "a new leader")
+            detection = {"a client reached the new leader": time.time()}
+            until(lambda: worker_state(lab, VICTIM) == "DEAD", "the worker timeout")
+            detection["the worker was DEAD"] = time.time()
+            rows_before = len(stream_rows(lab))
+            until(lambda: len(stream_rows(lab)) > rows_before, "the stream to continue")
+            print_pause(lab, "The stream after the power cut:", cut, stream, "orders", detection | {"new rows were committed": time.time()})
+
+            errors = follower.communicate(timeout=900)[1]
+        finally:
+            follower.kill()
+    assert follower.returncode == 0, errors[-6000:]
+    print_pause(lab, "The batch after the power cut:", cut, batch, "night-1", detection | {"--follow exited with 0": time.time()})
+    assert batch_rows(lab, "night-1") == list(range(100_000))
+    assert lab.client.driver(batch)["attempt"] == 2 and lab.client.driver(batch)["launched_ms"] / 1000 > cut + DISCONNECT_TIMEOUT_S
+
+    run(*submit_command(lab, [*NIGHTLY, "--request-id", "night-2"], "load.py", "night-2"), cwd=PROJECT)
+    assert batch_rows(lab, "night-2") == list(range(100_000))
+
+    began = time.time()
+    replacement = deploy_stream(lab, 2)
+    until(lambda: stream_rows(lab)[-1]["version"] == 2, "the new version's rows")
+    steps = {"the old version had stopped": lab.client.driver(stream)["ended_ms"] / 1000, "new rows were committed": time.time()}
+    print_pause(lab, "The stream after --replace:", began, replacement, "orders", steps)
+    assert lab.client.driver(stream)["state"] == "KILLED"
+    values = sorted(row["value"] for row in stream_rows(lab))
+    assert values == list(range(len(values)))
+    print(f"\nThe stream has committed {len(values)} rows, each once.")
