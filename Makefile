@@ -77,6 +77,8 @@ soak: .venv/spark-ha-stamp ## Inject random faults into the lab under load: make
 # --- tests -----------------------------------------------------------------------------------------------------------
 # A stage name that ends in "-" prints no time afterwards, so that pytest's summary is the last line of output.
 slowest := --durations 10 --durations-min 10
+# The argument is a kind of test in scripts/test-processes. TEST_PROCESSES overrides the number.
+processes = -n "$$(scripts/test-processes $(1))"
 
 .PHONY: test
 test: check integration-core ## Run ruff, mypy, unit tests, the fault simulation and a few tests with real ZooKeeper and Spark
@@ -110,28 +112,28 @@ workload_tests := tests/simulation/test_workload.py
 
 .PHONY: unit
 unit: tools-check ## Run unit tests and the fault simulation
-	@$(stage) "Unit tests" pytest -q -n 3 --dist worksteal $(slowest) tests/unit tests/simulation --ignore $(workload_tests)
+	@$(stage) "Unit tests" pytest -q $(call processes,python) --dist worksteal $(slowest) tests/unit tests/simulation --ignore $(workload_tests)
 
 .PHONY: workloads
 workloads: tools-check ## Check the scheduler's efficiency on simulated workloads
-	@$(stage) "Workload simulations" pytest -q -n 2 $(slowest) $(workload_tests)
+	@$(stage) "Workload simulations" pytest -q $(call processes,cpu-bound) $(slowest) $(workload_tests)
 
 .PHONY: simulations
 simulations: tools-check ## Run the simulations with more and other seeds: make simulations SEED=5000
 	@$(stage) "Simulations-" env SPARKD_FIRST_SEED=$(SEED) SPARKD_SIM_SEEDS=2000 SPARKD_DATA_LOSS_SEEDS=200 SPARKD_QUEUE_SEEDS=1000 \
-	  pytest -q -n auto $(slowest) tests/simulation --ignore $(workload_tests)
+	  pytest -q $(call processes,cpu-bound) $(slowest) tests/simulation --ignore $(workload_tests)
 
 .PHONY: plays
 plays: tools-check-haproxy ## Test playbooks and modules with Ansible on this machine
-	@$(stage) "Playbook tests" pytest -q -n 3 $(slowest) tests/plays
+	@$(stage) "Playbook tests" pytest -q $(call processes,python) $(slowest) tests/plays
 
 .PHONY: plays-newest
 plays-newest: tools-check-haproxy ## Run the playbook tests with the newest supported ansible-core (needs micromamba)
-	@$(stage) "Playbook tests on the newest ansible-core-" scripts/newest-ansible pytest -q -n 3 $(slowest) tests/plays
+	@$(stage) "Playbook tests on the newest ansible-core-" scripts/newest-ansible pytest -q $(call processes,python) $(slowest) tests/plays
 
 .PHONY: plays-ci
 plays-ci: tools-check-haproxy
-	@$(stage) "Playbook tests" pytest -q -n 3 $(slowest) -m "not slow" tests/plays
+	@$(stage) "Playbook tests" pytest -q $(call processes,python) $(slowest) -m "not slow" tests/plays
 
 .PHONY: molecule
 molecule: tools-molecule ## Run one Molecule scenario in containers: make molecule SCENARIO=filesystem
@@ -150,11 +152,11 @@ vm-test: ## Create the lab on a stock Debian in QEMU, or also deploy the cluster
 	@$(stage) "VM test" scripts/vm-test "$(DEBIAN)" "$(FORM)"
 
 integration_tools := tools-browser-faketime-haproxy-prometheus-connectors-docs
-# Runs the integration tests that the argument selects. Tests with short leases mostly wait, so more of them run at once.
+# Runs the integration tests that the argument selects.
 define integration_tests
 @$(stage) "Spark 3.5" scripts/spark-homes --download 3.5
-@$(stage) "Integration tests with short leases" pytest -q -n 5 --dist loadfile $(slowest) -m "lease and $(1)" tests/integration
-@$(stage) "Other integration tests-" pytest -v -n 3 --dist loadfile $(slowest) -m "not lease and $(1)" tests/integration
+@$(stage) "Integration tests with short leases" pytest -q $(call processes,lease) --dist loadfile $(slowest) -m "lease and $(1)" tests/integration
+@$(stage) "Other integration tests-" pytest -v $(call processes,spark) --dist loadfile $(slowest) -m "not lease and $(1)" tests/integration
 endef
 
 .PHONY: downloads
@@ -169,7 +171,7 @@ integration: downloads $(integration_tools) ## Run all integration tests with re
 core_tests = $(sort $(shell grep -rl mark.core tests/integration --include='test_*.py'))
 .PHONY: integration-core
 integration-core: downloads
-	@$(stage) "Core integration tests-" pytest -v $(slowest) -m "core and not interop" $(core_tests)
+	@$(stage) "Core integration tests-" pytest -v $(call processes,mixed) --dist loadfile $(slowest) -m "core and not interop" $(core_tests)
 
 .PHONY: integration-extra
 integration-extra: downloads $(integration_tools)
@@ -177,7 +179,7 @@ integration-extra: downloads $(integration_tools)
 
 .PHONY: slow
 slow: downloads $(integration_tools) ## Run the slow tests of Apache's daemons and of the drills, which CI leaves out
-	@$(stage) "Slow playbook tests" pytest -q -n 2 $(slowest) -m slow tests/plays
+	@$(stage) "Slow playbook tests" pytest -q $(call processes,cpu-bound) $(slowest) -m slow tests/plays
 	@$(stage) "Slow integration tests-" pytest -v $(slowest) -m "slow and not interop" tests/integration
 
 # These files contain the tests that run on several Spark versions, and the tests that `make integration` skips.
