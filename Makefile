@@ -20,11 +20,13 @@ export PYTHONUNBUFFERED := 1
 # Without cached bytecode, every Python process would compile all modules that it imports.
 unexport PYTHONDONTWRITEBYTECODE
 
+# A line that starts with "##@" is a heading in the list, and "##" after a target is its description.
 .PHONY: help
-help: ## List the commands
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+help:
+	@echo "Commands of spark-ha. docs/development.md describes the tests and their variables."
+	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-# --- the lab ---------------------------------------------------------------------------------------------------------
+##@ Lab
 
 .PHONY: cluster
 cluster: ## Create three lab hosts, deploy a cluster on them and run a word count; SECURE=1 adds TLS and logins
@@ -52,7 +54,7 @@ down: .venv/spark-ha-stamp ## Remove the lab hosts, but keep the downloads and t
 	@scripts/lab down -i $(INVENTORY)
 	@scripts/lab-security $(INVENTORY) reset
 
-# --- drills ----------------------------------------------------------------------------------------------------------
+##@ Drills
 
 MINUTES ?= 60
 SEED ?= 1
@@ -74,7 +76,8 @@ soak: .venv/spark-ha-stamp ## Inject random faults into the lab under load: make
 	@$(stage) "Cluster" $(play) site.yml -e "spark_daemons=$(KIND)"
 	@$(stage) "Soak-" $(play) playbooks/drills/soak.yml -e "spark_daemons=$(KIND)" -e "drill_minutes=$(MINUTES)" -e "drill_seed=$(SEED)"
 
-# --- tests -----------------------------------------------------------------------------------------------------------
+##@ Tests before a commit
+
 # A stage name that ends in "-" prints no time afterwards, so that pytest's summary is the last line of output.
 slowest := --durations 10 --durations-min 10
 # The argument is a kind of test in scripts/test-processes. TEST_PROCESSES overrides the number.
@@ -114,6 +117,8 @@ workload_tests := tests/simulation/test_workload.py
 unit: tools-check ## Run unit tests and the fault simulation
 	@$(stage) "Unit tests" pytest -q $(call processes,python) --dist worksteal $(slowest) tests/unit tests/simulation --ignore $(workload_tests)
 
+##@ Simulations and random tests
+
 .PHONY: workloads
 workloads: tools-check ## Check the scheduler's efficiency on simulated workloads
 	@$(stage) "Workload simulations" pytest -q $(call processes,cpu-bound) $(slowest) $(workload_tests)
@@ -122,6 +127,18 @@ workloads: tools-check ## Check the scheduler's efficiency on simulated workload
 simulations: tools-check ## Run the simulations with more and other seeds: make simulations SEED=5000
 	@$(stage) "Simulations-" env SPARKD_FIRST_SEED=$(SEED) SPARKD_SIM_SEEDS=2000 SPARKD_DATA_LOSS_SEEDS=200 SPARKD_QUEUE_SEEDS=1000 \
 	  pytest -q $(call processes,cpu-bound) $(slowest) tests/simulation --ignore $(workload_tests)
+
+FUZZ ?= 1000000
+
+.PHONY: fuzz
+fuzz: tools-check ## Fuzz the parsers of Spark's RPC protocol: make fuzz FUZZ=20000 SEED=1
+	@$(stage) "Fuzzing-" python tests/fuzz/fuzz_rpc.py --inputs $(FUZZ) $(if $(SEED),--seed $(SEED))
+
+.PHONY: differential
+differential: tools-check-java ## Compare Apache's Master with sparkd's core on 1,000 random event sequences (about 6 minutes)
+	@$(stage) "Differential test-" env SPARKD_DIFFERENTIAL=1000 pytest -q tests/integration/sparkd/test_differential.py
+
+##@ Playbook and deployment tests
 
 .PHONY: plays
 plays: tools-check-haproxy ## Test playbooks and modules with Ansible on this machine
@@ -150,6 +167,8 @@ molecule-all: tools-molecule ## Run all Molecule scenarios in sequence
 .PHONY: vm-test
 vm-test: ## Create the lab on a stock Debian in QEMU, or also deploy the cluster: make vm-test DEBIAN=13 FORM=full
 	@$(stage) "VM test" scripts/vm-test "$(DEBIAN)" "$(FORM)"
+
+##@ Integration tests
 
 integration_tools := tools-browser-faketime-haproxy-prometheus-connectors-docs
 # Runs the integration tests that the argument selects.
@@ -188,6 +207,8 @@ interop_tests = $(sort $(wildcard tests/integration/sparkd/test_spark_*.py) $(sh
 interop: tools-check-java-browser-haproxy-connectors ## Run applications of all tested Spark versions on sparkd: make interop INTEROP='-k shell'
 	@$(stage) "Interoperability-" scripts/spark-homes pytest $(INTEROP) $(interop_tests)
 
+##@ Lab scenarios (KEEP_LAB=1 keeps the hosts for the next run)
+
 .PHONY: connectors
 connectors: tools-check-java-connectors ## Test S3, Iceberg, Delta Lake, Kafka and PostgreSQL on a new secure lab (needs root and micromamba)
 	@$(stage) "Connectors-" pytest -v $(slowest) tests/lab/connectors
@@ -208,9 +229,7 @@ keycloak: downloads tools-check-haproxy ## Test single sign-on with Keycloak on 
 changing-hosts: downloads ## Test package updates, an upgrade to Debian 13, and the replacement of a host on a new secure lab (needs root)
 	@$(stage) "Changing hosts-" pytest -v -s -x tests/lab/changing_hosts
 
-.PHONY: differential
-differential: tools-check-java ## Compare Apache's Master with sparkd's core on 1,000 random event sequences (about 6 minutes)
-	@$(stage) "Differential test-" env SPARKD_DIFFERENTIAL=1000 pytest -q tests/integration/sparkd/test_differential.py
+##@ Benchmarks
 
 .PHONY: bench
 bench: tools-check-java-bench ## Measure failover, recovery and throughput of sparkd and Apache's daemons (about an hour)
@@ -220,19 +239,17 @@ bench: tools-check-java-bench ## Measure failover, recovery and throughput of sp
 bench-deploy: tools-check ## Measure site.yml on 3, 12 and 30 lab hosts: make bench-deploy BENCH='--against COMMIT'
 	@$(stage) "Deployment bench-" python tests/bench/deployment $(BENCH)
 
-FUZZ ?= 1000000
-
-.PHONY: fuzz
-fuzz: tools-check ## Fuzz the parsers of Spark's RPC protocol: make fuzz FUZZ=20000 SEED=1
-	@$(stage) "Fuzzing-" python tests/fuzz/fuzz_rpc.py --inputs $(FUZZ) $(if $(SEED),--seed $(SEED))
-
-# --- manual ----------------------------------------------------------------------------------------------------------
+##@ Manual
 
 .PHONY: docs
 docs: tools-docs ## Build the manual as a site with search in .cache/site; fail if a link is broken
 	@$(stage) "Manual-" python scripts/docs
 
-# --- release ---------------------------------------------------------------------------------------------------------
+.PHONY: screenshots
+screenshots: tools-browser ## Regenerate docs/images from a running cluster and the last leader_kill report: make screenshots URL=http://LEADER:8080
+	@$(stage) "Screenshots-" python scripts/screenshots "$$URL"
+
+##@ Release
 
 .PHONY: release-check
 release-check: .venv/spark-ha-stamp ## Run or continue the tests that CI leaves out (many hours), or some: make release-check PARTS=upgrade
@@ -242,11 +259,7 @@ release-check: .venv/spark-ha-stamp ## Run or continue the tests that CI leaves 
 release: .venv/spark-ha-stamp ## Build the collection and the sparkd wheel from the last commit into dist/: make release REPOSITORY=URL
 	@$(stage) "Release-" $(bin)/python scripts/release --repository "$$REPOSITORY"
 
-.PHONY: screenshots
-screenshots: tools-browser ## Regenerate docs/images from a running cluster and the last leader_kill report: make screenshots URL=http://LEADER:8080
-	@$(stage) "Screenshots-" python scripts/screenshots "$$URL"
-
-# --- cleaning --------------------------------------------------------------------------------------------------------
+##@ Cleaning
 
 .PHONY: clean
 clean: ## Remove the caches that tests and tools leave in the checkout
