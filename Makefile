@@ -41,6 +41,10 @@ cluster: ## Create three lab hosts, deploy a cluster on them and run a word coun
 lab: ## Create the lab hosts without deploying a cluster
 	@scripts/lab up -i $(INVENTORY)
 
+.PHONY: lab-image
+lab-image:
+	@scripts/lab up -i $(INVENTORY) --tags lab_install
+
 .PHONY: status
 status: .venv/spark-ha-stamp ## Show the masters, workers and ZooKeeper servers; fail if the cluster is unhealthy
 	@$(play) playbooks/status.yml

@@ -136,13 +136,13 @@ TEST_TARGETS = re.findall(r"(?m)^test(?:-extra)?:[^#]*", (ROOT / "Makefile").rea
 CI_STAGES = ["tools", *(stage for target in TEST_TARGETS for stage in target.split()[1:])]
 
 
-def run_ci(directory: Path, recipe: str) -> subprocess.CompletedProcess[str]:
+def run_ci(directory: Path, recipe: str, *arguments: str) -> subprocess.CompletedProcess[str]:
     """Run .ci/run with a Makefile in which every stage has the given recipe, and the two test targets have their real prerequisites."""
     shutil.copytree(ROOT / ".ci", directory / ".ci")
     test = "\n".join(TEST_TARGETS)
-    stages = " ".join(CI_STAGES)
+    stages = " ".join([*CI_STAGES, "lab-image"])
     (directory / "Makefile").write_text(f".PHONY: test {stages}\n{test}\n{stages}:\n\t@{recipe}\n")
-    return run(str(directory / ".ci/run"), env={"MAKEFLAGS": "--no-print-directory", "SPARK_HA_PYTHON": ""})
+    return run(str(directory / ".ci/run"), *arguments, env={"MAKEFLAGS": "--no-print-directory", "SPARK_HA_PYTHON": ""})
 
 
 @pytest.mark.parametrize("failing", CI_STAGES)
@@ -156,6 +156,21 @@ def test_ci_runs_each_stage_once_and_selects_no_python(tmp_path: Path) -> None:
     result = run_ci(tmp_path, "echo $@ $$SPARK_HA_PYTHON")
     assert (result.returncode, sorted(result.stdout.splitlines())) == (0, sorted(CI_STAGES)), result.stderr
     assert result.stdout.splitlines()[-1] == "integration-extra"
+
+
+def test_the_parts_of_ci_together_run_each_stage_once(tmp_path: Path) -> None:
+    stages = []
+    for part in run(str(ROOT / ".ci/run"), "--list").stdout.split():
+        result = run_ci(tmp_path / part, "echo $@", part)
+        assert result.returncode == 0, result.stderr
+        stages += [stage for stage in result.stdout.split() if stage != "tools"]
+        assert run_ci(tmp_path / f"failing-{part}", f"test $@ != {stages[-1]}", part).returncode != 0
+    assert sorted(["tools", *stages]) == sorted([*CI_STAGES, "lab-image"])
+
+
+def test_ci_rejects_an_unknown_part(tmp_path: Path) -> None:
+    result = run_ci(tmp_path, "echo $@", "typo")
+    assert (result.returncode, result.stdout) == (2, "")
 
 
 @pytest.mark.parametrize("script", sorted(p.name for p in (ROOT / "scripts").iterdir() if p.is_file()))
