@@ -178,7 +178,6 @@ class Lab:
     def leader(self) -> str:
         """Return the name of the leader's host."""
         self.client.workers()  # A request makes the client find the current leader.
-        assert self.client.leader
         return self.host_at(self.client.leader[0])
 
     def driver_host(self, driver_id: str) -> str | None:
