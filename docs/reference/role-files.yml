@@ -42,6 +42,9 @@ spark:
   - paths: [/etc/spark/worker-capacities.json]
     task: configure.yml
     from: [plugins/module_utils/preflight/auto_size.py:compute]
+  - paths: [/etc/spark/.cluster-defaults.json]
+    task: configure.yml
+    from: [plugins/module_utils/install/recommended.py:record]
   - paths: [/etc/spark/java-opts]
     note: "Options for all of Spark's JVMs."
     task: configure.yml

@@ -8,6 +8,7 @@ from typing import Any
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
+    cluster_defaults,
     host_rules,
     layout,
     reachability,
@@ -68,6 +69,10 @@ def _validate_hosts(args: Mapping[str, Any], variables: Mapping[str, Any], probe
         display.display(note)
     for note in system.platform_notes(cluster.probes):
         display.warning(note)
+    changed_defaults = cluster_defaults.changes(cluster.needs, cluster.facts)
+    if changed_defaults:
+        display.display("\n  ".join(["Changed defaults (cluster_defaults):", *changed_defaults]))
+        display.display("If the previous inventory set one of these explicitly, the hosts have that value instead of the old default.")
 
     switching = preflight_measured.switches_daemons(cluster.needs, cluster.probes)
     problems = host_rules.check(cluster, selected)

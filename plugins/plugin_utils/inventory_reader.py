@@ -178,10 +178,9 @@ class InventoryReader:
                     specs.setdefault(name, {}).update(spec or {})
         for name, value in defaults.items():
             specs.setdefault(name, {"type": "raw"})  # The role may have no argument_specs.
-            if isinstance(value, str) and "{{" in value:
-                specs[name].pop("default", None)  # Messages must not suggest a template as the default.
-            else:
-                specs[name].setdefault("default", value)
+            default = specs[name].setdefault("default", value)
+            if isinstance(default, str) and "{{" in default:
+                del specs[name]["default"]  # Messages must not suggest a template as the default.
         return defaults, internal, specs
 
     def _cluster_hosts(self) -> list[str]:

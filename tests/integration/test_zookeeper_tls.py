@@ -17,6 +17,7 @@ import jinja2
 import pytest
 import yaml
 from ensemble import Ensemble
+from inventories import PLAIN
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import authority, layout, names, plan
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import java_properties
@@ -60,6 +61,7 @@ def secure(zookeeper_jars: Path, access: Path, tmp_path_factory: pytest.TempPath
     for role in ("cluster", "zookeeper"):
         variables |= yaml.safe_load((ROOT / "roles" / role / "defaults/main.yml").read_text())
     variables |= {
+        **PLAIN,
         **{"zookeeper_tls": True, "zookeeper_client_address": "127.0.0.1", "zookeeper_init_limit": 60, "zookeeper_sync_limit": 30},
         **{"cluster_zookeeper_ca": access / "zookeeper-ca.pem", "cluster_zookeeper_server_key": access / "server.pem"},
         **{"cluster_access_dir": access, "cluster_python": sys.executable, "_zookeeper_classpath": f"{zookeeper_jars}/*"},

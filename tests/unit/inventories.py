@@ -8,6 +8,7 @@ from typing import Any
 import yaml
 from project import ROOT
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
 
 
@@ -25,7 +26,9 @@ for role in sorted((ROOT / "roles").iterdir()):
 for option_spec in (spec for spec in SPECS.values() if "{{" in str(spec.get("default"))):
     del option_spec["default"]  # The action preflight_inventory also removes computed defaults.
 LINES = load(ROOT / "roles" / "cluster" / "vars" / "main" / "main.yml")["cluster_spark_lines"]
+#: The constant defaults of an inventory without cluster_defaults.
 PLAIN = {name: value for name, value in DEFAULTS.items() if not (isinstance(value, str) and "{{" in value)}
+PLAIN |= {row.name: SPECS[row.name]["default"] for row in recommended.VARIABLES}
 LAB = {
     "zookeeper": ["spark82", "spark83", "spark84"],
     "spark_masters": ["spark82", "spark83"],
@@ -46,6 +49,7 @@ def inventory(
     for number, host in enumerate(names):
         own[host] = {"ansible_host": f"192.168.88.{82 + number}", **(everyone or {}), **(hosts or {}).get(host, {})}
         values[host] = {**PLAIN, "spark_daemons": "apache", "cluster_address": host, **own[host]}
+        values[host] |= recommended.select(recommended.VARIABLES, values[host]) | own[host]
     return preflight_model.Inventory(
         groups={"all": names, "ungrouped": [], **members}, values=values, given=own, specs=SPECS, lines=LINES, **more
     )

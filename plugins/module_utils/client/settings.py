@@ -5,7 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors, python_packages, spark_config, spark_security
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
+    connectors,
+    python_packages,
+    recommended,
+    spark_config,
+    spark_security,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_secrets import with_redaction
@@ -51,7 +57,7 @@ def properties(
         ui = spark_security.ui_properties(variables, f"{BUNDLE}/driver.p12", f"{BUNDLE}/ca.p12")
         found |= spark_security.job_properties(variables, secret, ui if has_key_store else {"spark.ui.enabled": False}, separate_users)
         if separate_users:
-            found |= {key: value for key, value in _spark_defaults(variables).items() if key in spark_security.PRIVATE_OUTPUT}
+            found |= {key: value for key, value in recommended.spark_defaults(variables).items() if key in spark_security.PRIVATE_OUTPUT}
     result: dict[str, str] = with_redaction(written(found) | written(variables["client_spark_defaults"]))
     result |= cores_for_tasks(result)
     return result
@@ -59,7 +65,7 @@ def properties(
 
 def with_connectors(variables: Mapping[str, Any], own: Mapping[str, str], installed: list[str]) -> dict[str, str]:
     """Return a bundle's properties with the connectors' classes and settings, but without the cluster's secrets."""
-    cluster = written(connectors.s3_properties(variables, with_keys=False)) | _spark_defaults(variables)
+    cluster = written(connectors.s3_properties(variables, with_keys=False)) | recommended.spark_defaults(variables)
     return dict(configured(own, installed, {key: value for key, value in cluster.items() if not is_secret(key, value)}))
 
 
@@ -71,7 +77,7 @@ def copied(variables: Mapping[str, Any], bundle: Mapping[str, str]) -> dict[str,
 
 def omitted_notice(variables: Mapping[str, Any], bundle: Mapping[str, str], inherits: bool) -> str:
     """Return a message that names the entries of spark_defaults that a bundle lacks, or an empty string."""
-    names = ", ".join(key for key in _spark_defaults(variables) if key not in bundle and not key.startswith(DAEMON_PREFIXES))
+    names = ", ".join(key for key in recommended.spark_defaults(variables) if key not in bundle and not key.startswith(DAEMON_PREFIXES))
     if not names:
         return ""
     if inherits:
@@ -83,8 +89,3 @@ def omitted_notice(variables: Mapping[str, Any], bundle: Mapping[str, str], inhe
         f"The bundle's spark-defaults.conf lacks these entries of spark_defaults: {names}. To give jobs the cluster's defaults, "
         "set spark_inherit_defaults: true, run site.yml, and write the bundle again."
     )
-
-
-def _spark_defaults(variables: Mapping[str, Any]) -> dict[str, str]:
-    # The defaults of the role spark are not defined in this play, and a lookup would fail the task.
-    return dict(written(variables.get("spark_defaults", {})))

@@ -13,6 +13,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
     connectors,
     launcher,
     python_packages,
+    recommended,
     shell_assignments,
     spark_security,
 )
@@ -283,7 +284,7 @@ def application_defaults(variables: Variables, event_logs_reachable: bool, machi
 
     Event logging stays off on a host that lacks the shared directory, because a SparkContext would fail to start there.
     """
-    given = written(variables["spark_defaults"])
+    given = recommended.spark_defaults(variables)
     properties = {**variables["cluster_leaving_properties"], "spark.master": variables["cluster_master_url"]}
     if variables["cluster_event_log_dir"] and event_logs_reachable:
         # Disable rolling event logs. They are directories, and the history server cannot read a directory that another user created.

@@ -8,8 +8,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import sizing
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import recommended, sizing
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sizing import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CAPACITY_RECORD
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
@@ -66,7 +65,7 @@ def request(inventory: Inventory, host: str) -> AutoSizeRequest | None:
         return None
     memory_mb, cores = defaults.configured_offer(inventory, host)
     properties = {SIZE_VARIABLES[entry.name]: entry.value for entry in owned.environment(inventory, host) if entry.name in SIZE_VARIABLES}
-    properties |= written(owned.mapping(inventory, host, "spark_defaults"))
+    properties |= recommended.spark_defaults(inventory.values[host])
     return AutoSizeRequest(
         cores=cores,
         memory_mb=int(memory_mb),

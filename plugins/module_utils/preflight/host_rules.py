@@ -11,6 +11,7 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
     accounts,
     applications,
+    cluster_defaults,
     connect,
     connectors,
     defaults,
@@ -102,6 +103,7 @@ def check(cluster: ProbedCluster, selected: SelectedLayout) -> list[Problem]:
         *foreign.evaluate(needs, cluster.successful_probes),
         *paths.evaluate(needs, cluster.successful_probes),
         *defaults.evaluate(needs, cluster.successful_probes),
+        *cluster_defaults.evaluate(needs, cluster.facts_with_masters),
         *security.evaluate(needs, cluster.facts),
         *port_ranges.evaluate(needs, cluster.facts),
         *connect.evaluate(needs, cluster.facts),

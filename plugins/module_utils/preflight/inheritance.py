@@ -29,7 +29,7 @@ def check(inventory: Inventory) -> Iterator[Problem]:
 def advice(inventory: Inventory) -> Iterator[Problem]:
     """Name the defaults that some jobs do not get, until the inventory sets the variable to either value."""
     masters = tuple(inventory.members("spark_masters"))
-    if masters and VARIABLE not in inventory.given.get(masters[0], {}):
+    if masters and VARIABLE not in inventory.given.get(masters[0], {}) and not as_bool(inventory.get(masters[0], VARIABLE)):
         yield from _not_inherited(inventory, masters)
 
 

@@ -45,12 +45,12 @@ def evaluate(needs: NeedsByHost, probes: ProbesByHost, stops_all: bool) -> Itera
         found = probe["facts"]["launcher"]
         if found.get("outdated") and not stops_all:
             problem = f"{' and '.join(found['outdated'])} must be upgraded first, because the running release would ignore the limits."
-            yield Problem((host,), LIMITS, "true", problem, f"run site.yml once without {LIMITS}, and then again with it.")
+            yield Problem((host,), LIMITS, "true", problem, f"run site.yml once with -e {LIMITS}=false, and then without that option.")
         if not need["code"]:
             continue
         if need["limits"] and (missing := [name for name in ("memory", "cpu") if name not in found["controllers"]]):
             problem = f"The host cannot enforce limits, because these cgroup controllers are missing or read-only: {', '.join(missing)}."
-            fix = f"enable the controllers on the kernel's command line or in the container's options, or unset {LIMITS}."
+            fix = f"enable the controllers on the kernel's command line or in the container's options, or set {LIMITS}: false."
             yield Problem((host,), LIMITS, "true", problem, fix)
         for variable, path in found["untrusted"].items():
             problem = f"The launcher runs as root from this path, but an account other than root can change {path}."

@@ -1,4 +1,4 @@
-"""Read the host addresses, the host order and the workers' capacities from the files that are deployed on a host."""
+"""Read the host addresses, the host order, the workers' capacities and the recommended defaults from a host's deployed files."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CAPACITY_RECORD
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CAPACITY_RECORD, DEFAULTS_RECORD
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import LayoutFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import LayoutRequest
@@ -40,6 +40,7 @@ def probe(request: LayoutRequest, root: Path = Path("/")) -> LayoutFacts:
     if request["master"]:
         result["addresses"] = " ".join(f"{name}={address}" for name, address in addresses.items())
         result["capacities"] = read(f"{conf}/{CAPACITY_RECORD}")
+        result["cluster_defaults"] = read(f"{conf}/{DEFAULTS_RECORD}")
         result["order"] = {
             "all": " ".join(addresses),
             "spark_masters": names("/etc/profile.d/spark-ha.sh", r"SPARKD_MASTERS=(\S+)")

@@ -37,8 +37,9 @@ def check(inventory: Inventory) -> list[Problem]:
         return apache
     hosts = [host for host in enabled(inventory) if host in inventory.spark_hosts()]
     if not hosts:
-        return list(_without_effect(inventory))
+        return [*_without_effect(inventory), *_external_ensemble(inventory)]
     return [
+        *_external_ensemble(inventory),
         *_cipher(inventory, hosts),
         *_secret(inventory, hosts),
         *_logins(inventory),
@@ -56,11 +57,27 @@ def _apache(inventory: Inventory) -> Iterator[Problem]:
     ):
         if hosts := [host for host in enabled(inventory, variable) if inventory.get(host, "spark_daemons") == "apache"]:
             fix = (
-                f"set {variable}: false to keep Apache's daemons. Otherwise set spark_daemons: sparkd. On an existing cluster, first run "
-                f"ansible-playbook playbooks/migrate.yml -e migrate_to=sparkd -e {variable}=false."
+                f"set {variable}: false to keep Apache's daemons without this protection. Otherwise set spark_daemons: sparkd. "
+                f"On an existing cluster, first run ansible-playbook playbooks/migrate.yml -e migrate_to=sparkd -e {variable}=false."
             )
             yield Problem(tuple(hosts), variable, "true", f"This setting needs sparkd, because {reason}.", fix)
             return
+
+
+def _external_ensemble(inventory: Inventory) -> Iterator[Problem]:
+    """Require the CA of an external ensemble that the masters must reach with TLS."""
+    hosts = [host for host in enabled(inventory, "zookeeper_tls") if inventory.get(host, "zookeeper_external")]
+    # A value that needs facts is missing from this list until the facts are gathered.
+    authorities = [value for value, _ in inventory.by_value("certificates_zookeeper_ca", hosts)]
+    if authorities and not any(authorities):
+        problem = "The masters need certificates for the ensemble in zookeeper_external, because zookeeper_tls is true."
+        if "zookeeper_tls" not in inventory.given[hosts[0]]:
+            problem += " That is the default of a secure cluster."
+        fix = (
+            "set it to the ensemble's CA certificate, and set certificates_provided.master_zookeeper to a client certificate and its key. "
+            "If the ensemble has no TLS, set zookeeper_tls: false."
+        )
+        yield Problem(tuple(hosts), "certificates_zookeeper_ca", "not set", problem, fix)
 
 
 def _without_effect(inventory: Inventory) -> Iterator[Problem]:

@@ -92,7 +92,7 @@ def forgotten(needs: NeedsByHost, facts: FactsByHost) -> list[Problem]:
             if name := security.forgotten(deployed, wanted["unset"], wanted["secure"]):
                 hosts.setdefault(name, []).append(host)
     problem = "The cluster was deployed with this setting on, and the default would turn it off."
-    return [Problem(tuple(names), name, "not set", problem, f"{security.SET_EXPLICITLY.format(name)}.") for name, names in hosts.items()]
+    return [Problem(tuple(names), name, "not set", problem, f"{security.forgotten_fix(name)}.") for name, names in hosts.items()]
 
 
 def find(needs: NeedsByHost, facts: FactsByHost) -> Switch | None:

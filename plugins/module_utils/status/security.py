@@ -16,7 +16,6 @@ WARNING_S = 30 * 86400
 RENEW = "run ansible-playbook site.yml; if the inventory supplies the certificate, replace it first"
 #: The variables that only an explicit false may turn off, each with a certificate file that exists only while the variable is true.
 PROTECTIONS = {"cluster_secure": "web.pem", "spark_separate_users": "application-web.pem", "zookeeper_tls": "zookeeper.pem"}
-SET_EXPLICITLY = "pass the missing -e option or group_vars file, or set {0}: true. To turn the setting off, set {0}: false"
 SERVICES = {
     "master": "the master's web UI",
     "rest": "the REST API",
@@ -36,6 +35,12 @@ def forgotten(deployed: Collection[str], unset: Collection[str], secure: bool) -
     # An explicit `cluster_secure: false` also turns off the two settings that depend on it.
     name = "spark_separate_users" if secure else "cluster_secure" if "cluster_secure" in deployed else "zookeeper_tls"
     return name if name in deployed and name in unset else ""
+
+
+def forgotten_fix(name: str) -> str:
+    """Return the fix for a variable that `forgotten` has returned."""
+    restore = " restore cluster_defaults if it was removed," if name == "cluster_secure" else ""
+    return f"pass the missing -e option or group_vars file,{restore} or set {name}: true. To turn the setting off, set {name}: false"
 
 
 def _earliest(probes: Probes) -> Iterator[tuple[str, Mapping[str, Any]]]:

@@ -29,6 +29,8 @@ def render(report: Mapping[str, Any]) -> str:
         lines.append(f"Certificates: the first expires on {report['certificates'][0]['expires'][:10]}")
     if report.get("login"):
         lines += _login(report["login"])
+    if not report.get("secure"):
+        lines.append("Security: the cluster is open, so any client that reaches a master can run code (see docs/security.md)")
     if not report.get("secure") and any(problem["code"] == "variable_missing" for problem in report["problems"]):
         del lines[1:]  # The probes had no credentials, so running services appear to be down.
     lines += [f"Note: {note}" for note in report["notes"]]

@@ -9,6 +9,12 @@ argument_specs:
       cluster_name:
         description: Name of the cluster. It appears in reports and is used to confirm destructive commands. Sets spark.sparkd.clusterName.
         default: spark
+      cluster_defaults:
+        description: >-
+          Version of the recommended defaults, such as "0.6". They turn on security, computed sizes, job limits and dynamic allocation,
+          and explicit variables override them. An empty string selects no version, without the warning of a first deployment.
+        type: raw
+        default: ""
       cluster_secure:
         description: >-
           Authenticate and encrypt all connections, require logins for the web UI and the REST API, and run the masters as their own user
@@ -168,6 +174,12 @@ argument_specs:
         type: list
         elements: str
         default: []
+      spark_class_archive:
+        description: >-
+          Build a class data archive (AppCDS) on each host, with which drivers and executors start faster. Changing this variable restarts
+          the daemons.
+        type: bool
+        default: false
       spark_connectors:
         description: >-
           Connectors for all applications, with their dependencies. An entry is s3, iceberg, delta, kafka, postgresql, or Maven coordinates
@@ -457,12 +469,26 @@ argument_specs:
           also limits recovery, and to 15 otherwise. Sets spark.worker.timeout.
         type: int
         default: !unsafe "{{ 10 if spark_daemons == 'apache' and cluster_spark_line is version('4.0', '<') else 15 }}"
+      spark_session_timeout_ms:
+        description: >-
+          ZooKeeper session timeout of sparkd's masters, in milliseconds. If the leader's host is lost, a standby takes over 0.75 times this
+          timeout after the leader's last write. Sets spark.sparkd.zookeeper.sessionTimeout.
+        type: int
+        default: 4000
       zookeeper_session_timeout_max_ms:
         description: >-
           Maximum ZooKeeper session timeout in milliseconds. It caps the 60 s that Apache's Master requests. Sets maxSessionTimeout in
           zoo.cfg.
         type: int
         default: 6000
+      zookeeper_init_limit:
+        description: Number of ticks that a follower may take to connect to the leader and synchronize. Sets initLimit in zoo.cfg.
+        type: int
+        default: 10
+      zookeeper_sync_limit:
+        description: Number of ticks that a follower may lag before the leader drops it. Sets syncLimit in zoo.cfg.
+        type: int
+        default: 5
       java_home:
         description: JAVA_HOME of an existing JRE on the hosts. If empty, a JRE is found or installed. Sets JAVA_HOME.
         type: str

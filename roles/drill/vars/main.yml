@@ -117,10 +117,10 @@ _drill_settings:
   ran_file: "{{ _drill_runs_file }}"
   recover_s: "{{ cluster_option.drill_recover_timeout_s | int }}"
   session_s: >-
-    {{ (cluster_option.spark_session_timeout_ms | default(_drill_spark_defaults.spark_session_timeout_ms) if _drill_is_sparkd
+    {{ (cluster_option.spark_session_timeout_ms if _drill_is_sparkd
         else cluster_option.zookeeper_session_timeout_max_ms) | int / 1000 }}
   zookeeper_sync_s: >-
-    {{ (cluster_option.zookeeper_sync_limit | default(_drill_zookeeper_defaults.zookeeper_sync_limit) | int)
+    {{ cluster_option.zookeeper_sync_limit
        * (cluster_option.zookeeper_tick_time_ms | default(_drill_zookeeper_defaults.zookeeper_tick_time_ms) | int) / 1000 }}
   watchdog_s: >-
     {{ cluster_option.spark_master_watchdog_s | default(_drill_master_defaults.spark_master_watchdog_s) | int if _drill_is_sparkd else 0 }}
@@ -173,7 +173,6 @@ _drill_addresses: >-
 # The addresses under which Spark lists workers and executors.
 _drill_spark_addresses: "{{ groups | spark_ha.standalone.cluster_peers(hostvars) | items2dict(key_name='host', value_name='address') }}"
 # The defaults of other roles, for variables that the inventory does not set.
-_drill_spark_defaults: "{{ lookup('ansible.builtin.file', role_path ~ '/../spark/defaults/main.yml') | from_yaml }}"
 _drill_zookeeper_defaults: "{{ lookup('ansible.builtin.file', role_path ~ '/../zookeeper/defaults/main.yml') | from_yaml }}"
 _drill_master_defaults: "{{ lookup('ansible.builtin.file', role_path ~ '/../spark_master/defaults/main.yml') | from_yaml }}"
 

@@ -6,16 +6,14 @@ spark_checksum: "" # Checksum of the download, with the prefix `sha256:` or `sha
 spark_local_file: "" # Path of Apache's tarball or of the pyspark package on the controller, if spark_source is local.
 spark_internal_mirror: "" # URL of a directory from which hosts download spark-VERSION.tar, as prepared in cluster_cache_dir.
 spark_extra_checksums: {} # Checksums of the untested versions in spark_extra_versions, as a mapping from version to checksum.
-spark_class_archive: false # Build a class data archive (AppCDS) on each host, with which drivers and executors start faster.
 spark_keep_versions: 0 # Number of old Spark versions to keep, in addition to versions that are configured or used by a process.
 spark_user_home: /home/{{ spark_user }} # Home directory of spark_user.
 spark_worker_cores: 0 # Number of cores that a worker offers. 0 offers all cores. Sets SPARK_WORKER_CORES.
 spark_worker_memory: "" # Memory that a worker offers, such as 2g.
-spark_daemon_memory: 1g # Heap size of Apache's Master and Worker (SPARK_DAEMON_MEMORY). It does not apply to sparkd.
+spark_daemon_memory: 1g # Heap size of Apache's Master and Worker (SPARK_DAEMON_MEMORY). It does not apply to sparkd or to executors.
 spark_recovery_timeout_s: "{{ 10 if spark_daemons == 'apache' else cluster_option.spark_worker_timeout_s }}" # Recovery timeout in seconds.
 spark_rest_enabled: "{{ spark_daemons == 'sparkd' }}" # Accept REST submissions on spark_rest_port.
 spark_rest_filters: {} # Servlet filters that authenticate REST submissions, as a mapping from class name to parameters.
-spark_session_timeout_ms: 4000 # ZooKeeper session timeout of sparkd's masters, in milliseconds.
 # Seconds after which executors are replaced if their host does not answer even TCP probes (sparkd only).
 spark_silence_timeout_s: "{{ cluster_option.spark_worker_timeout_s }}"
 spark_daemon_properties: {} # Additional Java properties for masters and workers (SPARK_DAEMON_JAVA_OPTS).

@@ -42,12 +42,6 @@ argument_specs:
       spark_extra_checksums:
         description: Checksums of the untested versions in spark_extra_versions, as a mapping from version to checksum.
         type: dict
-      spark_class_archive:
-        description: >-
-          Build a class data archive (AppCDS) on each host, with which drivers and executors start faster. Changing this variable restarts
-          the daemons.
-        type: bool
-        default: false
       spark_keep_versions:
         description: Number of old Spark versions to keep, in addition to versions that are configured or used by a process. 0 keeps all.
         type: int
@@ -66,7 +60,7 @@ argument_specs:
           Sets SPARK_WORKER_MEMORY.
         default: ""
       spark_daemon_memory:
-        description: Heap size of Apache's Master and Worker (SPARK_DAEMON_MEMORY). It does not apply to sparkd.
+        description: Heap size of Apache's Master and Worker (SPARK_DAEMON_MEMORY). It does not apply to sparkd or to executors.
         default: 1g
       spark_recovery_timeout_s:
         description: >-
@@ -86,12 +80,6 @@ argument_specs:
           Servlet filters that authenticate REST submissions, as a mapping from class name to parameters. sparkd supports
           org.apache.spark.ui.JWSFilter. If this is empty, sparkd uses that filter with its generated key.
         type: dict
-      spark_session_timeout_ms:
-        description: >-
-          ZooKeeper session timeout of sparkd's masters, in milliseconds. If the leader's host is lost, a standby takes over 0.75 times this
-          timeout after the leader's last write. Sets spark.sparkd.zookeeper.sessionTimeout.
-        type: int
-        default: 4000
       spark_silence_timeout_s:
         description: >-
           Seconds after which executors are replaced if their host does not answer even TCP probes (sparkd only). Defaults to

@@ -12,8 +12,6 @@ zookeeper_java_opts: "" # Additional JVM options for the server.
 zookeeper_properties: {} # Additional zoo.cfg settings that have no variable. Settings that the role already writes are rejected.
 zookeeper_log_level: INFO # Log level of the server, which logs to the systemd journal.
 zookeeper_tick_time_ms: 1000 # ZooKeeper's basic time unit in milliseconds. Sets tickTime in zoo.cfg.
-zookeeper_init_limit: 10 # Number of ticks that a follower may take to connect to the leader and synchronize. Sets initLimit in zoo.cfg.
-zookeeper_sync_limit: 5 # Number of ticks that a follower may lag before the leader drops it. Sets syncLimit in zoo.cfg.
 zookeeper_session_timeout_min_ms: 0 # Minimum session timeout in milliseconds. 0 means two ticks. Sets minSessionTimeout in zoo.cfg.
 zookeeper_client_address: "" # Address on which the server accepts clients.
 zookeeper_max_client_connections: 200 # Maximum number of connections from one client address.

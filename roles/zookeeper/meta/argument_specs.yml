@@ -51,14 +51,6 @@ argument_specs:
         description: ZooKeeper's basic time unit in milliseconds. Sets tickTime in zoo.cfg.
         type: int
         default: 1000
-      zookeeper_init_limit:
-        description: Number of ticks that a follower may take to connect to the leader and synchronize. Sets initLimit in zoo.cfg.
-        type: int
-        default: 10
-      zookeeper_sync_limit:
-        description: Number of ticks that a follower may lag before the leader drops it. Sets syncLimit in zoo.cfg.
-        type: int
-        default: 5
       zookeeper_session_timeout_min_ms:
         description: Minimum session timeout in milliseconds. 0 means two ticks. Sets minSessionTimeout in zoo.cfg.
         type: int

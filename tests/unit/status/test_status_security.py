@@ -168,3 +168,10 @@ def test_a_missing_security_variable_is_named(secure, unset):
     assert f"{unset} is not set" in result["verdict"]
     assert ("master_down" in [problem["code"] for problem in result["problems"]]) == secure
     assert (" down " in render(result)) == secure
+
+
+def test_the_table_says_that_a_cluster_is_open_without_making_it_unhealthy() -> None:
+    open_cluster = report(replace(SECURE, secure=False))
+    assert open_cluster["healthy"]
+    assert "Security: the cluster is open" in render(open_cluster)
+    assert "is open" not in render(report())

@@ -159,6 +159,7 @@ class LayoutFacts(TypedDict, total=False):
     # Only a master reports the following keys.
     addresses: str
     capacities: str
+    cluster_defaults: str
     order: dict[str, str]
 
 

@@ -118,6 +118,14 @@ class AutoSizeRequest(TypedDict):
     properties: dict[str, str]
 
 
+class ClusterDefaultsRequest(TypedDict):
+    """A master's recommended defaults. `fallbacks` has the value without cluster_defaults of each setting that the inventory omits."""
+
+    is_set: bool
+    record: str
+    fallbacks: dict[str, str]
+
+
 class PathUse(TypedDict, total=False):
     """The fields of unit_paths.Use, without the false flags."""
 
@@ -187,6 +195,7 @@ class Profile(TypedDict):
     network: NetworkRequest
     sizes: SizesRequest
     auto_size: AutoSizeRequest | None
+    cluster_defaults: ClusterDefaultsRequest | None
     storage: StorageRequest
     java_home: str
     java_version: int

@@ -41,7 +41,7 @@ def check_missing_variable(view: ClusterView, findings: Findings) -> None:
             if not view.cluster.secure:
                 findings.keep_only_lost_hosts()
             message = f"{name} is not set, but the cluster was deployed with {name}: true"
-            findings.problems.insert(0, Problem("variable_missing", "", message, security.SET_EXPLICITLY.format(name)))
+            findings.problems.insert(0, Problem("variable_missing", "", message, security.forgotten_fix(name)))
             return
 
 

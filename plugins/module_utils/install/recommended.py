@@ -1,0 +1,170 @@
+"""The recommended defaults that cluster_defaults selects. No I/O.
+
+scripts/generate derives the computed defaults of the role cluster, and the tables of docs/reference/cluster-defaults.md, from this file.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text, written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
+from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict
+
+Variables = Mapping[str, Any]
+
+VARIABLE = "cluster_defaults"
+#: The known versions, oldest first. The values of a released version must never change.
+VERSIONS = ("0.6",)
+#: The inventory line that selects the newest version.
+NEWEST_LINE = f'{VARIABLE}: "{VERSIONS[-1]}"'
+
+
+@dataclass(frozen=True)
+class Condition:
+    """The clusters to which a recommendation applies. `reads` lists the variables that `holds` needs."""
+
+    description: str
+    reads: tuple[str, ...]
+    holds: Callable[[Variables], bool]
+
+
+@dataclass(frozen=True)
+class Recommendation:
+    """The default of a variable or a Spark property from the version `since` on. A later row overrides an earlier row of the same name."""
+
+    since: str
+    name: str
+    value: Any
+    purpose: str
+    condition: Condition | None = None
+
+
+def _runs_sparkd(variables: Variables) -> bool:
+    return variables.get("spark_daemons") == "sparkd"
+
+
+def _uses_managed_python(variables: Variables) -> bool:
+    # The recommended packages would hide the packages of the user's own interpreter.
+    return variables.get("spark_python") in (None, "", PYTHON_LINK)
+
+
+def _uses_managed_python_for_spark_3(variables: Variables) -> bool:
+    return _uses_managed_python(variables) and str(variables.get("spark_version")).startswith("3.")
+
+
+def _explicit_properties(variables: Variables) -> dict[str, str]:
+    return written(as_dict(variables.get("spark_defaults")) or {})
+
+
+def _is_turned_off(variables: Variables, name: str) -> bool:
+    return _explicit_properties(variables).get(name, "").strip().lower() == "false"
+
+
+def _uses_shuffle_service(variables: Variables) -> bool:
+    return bool(as_bool(variables.get("spark_shuffle_service"))) and not _is_turned_off(variables, "spark.shuffle.service.enabled")
+
+
+def _keeps_shuffle_files(variables: Variables) -> bool:
+    return _uses_shuffle_service(variables) or not _is_turned_off(variables, "spark.dynamicAllocation.shuffleTracking.enabled")
+
+
+SPARKD = Condition("sparkd", ("spark_daemons",), _runs_sparkd)
+MANAGED_PYTHON = Condition("the default `spark_python`", ("spark_python",), _uses_managed_python)
+MANAGED_PYTHON_FOR_SPARK_3 = Condition(
+    "Spark 3.5 and the default `spark_python`", ("spark_python", "spark_version"), _uses_managed_python_for_spark_3
+)
+SHUFFLE_SERVICE = Condition("the shuffle service", ("spark_shuffle_service", "spark_defaults"), _uses_shuffle_service)
+KEPT_SHUFFLE_FILES = Condition("the shuffle service or shuffle tracking", ("spark_shuffle_service", "spark_defaults"), _keeps_shuffle_files)
+
+VARIABLES = (
+    # This row has no condition, so that preflight rejects the Apache daemons until the inventory explicitly accepts an open cluster.
+    Recommendation("0.6", "cluster_secure", True, "Authenticates clients and encrypts connections."),
+    Recommendation("0.6", "spark_auto_size", True, "Computes the sizes of workers, drivers and executors from the hosts.", SPARKD),
+    Recommendation("0.6", "spark_job_limits", True, "Kills a process that exceeds its memory, before it can exhaust its host.", SPARKD),
+    Recommendation(
+        "0.6", "spark_queues", {"default": {"guarantee": 100}}, "Keeps small jobs from overtaking a large executor forever.", SPARKD
+    ),
+    Recommendation("0.6", "spark_inherit_defaults", True, "Gives every job the cluster's Spark properties, however it is submitted."),
+    Recommendation("0.6", "spark_shuffle_service", True, "Lets dynamic allocation release executors that hold shuffle files."),
+    Recommendation("0.6", "spark_class_archive", True, "Starts drivers and executors faster."),
+    Recommendation(
+        "0.6",
+        "spark_python_packages",
+        ["pandas>=2.2,<3", "pyarrow>=18", "numpy>=1.23.2"],
+        "Supports pandas UDFs. Spark 4.3 does not fully support pandas 3.",
+        MANAGED_PYTHON,
+    ),
+    Recommendation(
+        "0.6",
+        "spark_python_packages",
+        ["pandas>=2.2,<3", "pyarrow>=18", "numpy<2; python_version < '3.13'", "setuptools; python_version >= '3.12'"],
+        "Spark 3.5 imports distutils, which setuptools provides. Its pandas API needs numpy 1, whose last wheels are for Python 3.12.",
+        MANAGED_PYTHON_FOR_SPARK_3,
+    ),
+    Recommendation("0.6", "spark_session_timeout_ms", 12000, "Avoids failovers while jobs slow down ZooKeeper's disk.", SPARKD),
+    Recommendation("0.6", "zookeeper_session_timeout_max_ms", 12000, "Lets ZooKeeper grant the masters a session of that length."),
+    Recommendation("0.6", "zookeeper_sync_limit", 10, "Keeps a ZooKeeper server with a busy disk in the ensemble."),
+    Recommendation("0.6", "zookeeper_init_limit", 30, "Lets a ZooKeeper server with a busy disk join the ensemble."),
+)
+
+PROPERTIES = (
+    Recommendation("0.6", "spark.dynamicAllocation.enabled", True, "Releases executors after 60 s without tasks.", KEPT_SHUFFLE_FILES),
+    Recommendation("0.6", "spark.dynamicAllocation.minExecutors", 1, "Keeps one executor for an idle application.", KEPT_SHUFFLE_FILES),
+    Recommendation(
+        "0.6",
+        "spark.dynamicAllocation.shuffleTracking.enabled",
+        False,
+        "Also releases executors with shuffle files, which the service continues to serve.",
+        SHUFFLE_SERVICE,
+    ),
+    Recommendation(
+        "0.6",
+        "spark.storage.decommission.shuffleBlocks.enabled",
+        False,
+        "Avoids copying a released executor's shuffle files to another executor.",
+        SHUFFLE_SERVICE,
+    ),
+)
+
+
+def version_of(variables: Variables) -> str:
+    """Return cluster_defaults as text, because YAML reads the unquoted 0.6 as a number. The text is empty if no version is selected."""
+    value = variables.get(VARIABLE)
+    return "" if value is None else str(value)
+
+
+def select(table: Iterable[Recommendation], variables: Variables) -> dict[str, Any]:
+    """Return the values of the rows that apply to a host. No row applies without a known version."""
+    version = version_of(variables)
+    if version not in VERSIONS:
+        return {}
+    included = VERSIONS[: VERSIONS.index(version) + 1]
+    values = {}
+    for row in table:
+        if row.since in included and (row.condition is None or row.condition.holds(variables)):
+            values[row.name] = row.value
+    return values
+
+
+def spark_defaults(variables: Variables) -> dict[str, str]:
+    """Return the recommended Spark properties, overridden by the entries of spark_defaults."""
+    return written(select(PROPERTIES, variables)) | _explicit_properties(variables)
+
+
+def in_effect(variables: Variables) -> dict[str, Any]:
+    """Return the recommended variables and properties that the inventory does not override with another value."""
+    values = {name: value for name, value in select(VARIABLES, variables).items() if variables.get(name) == value}
+    for name, value in select(PROPERTIES, variables).items():
+        if spark_defaults(variables)[name] == text(value):
+            values[name] = value
+    return values
+
+
+def record(variables: Variables) -> str:
+    """Return the masters' record of `in_effect`, with which a later run lists its changes. It is empty without cluster_defaults."""
+    values = in_effect(variables)
+    return json.dumps(values, indent=2) + "\n" if values else ""
