@@ -23,6 +23,7 @@ from ensemble import Ensemble
 from security_rows import AUTH, secure_cluster
 from spark_programs import home_of
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import spark_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sizing import Capacity
@@ -112,7 +113,8 @@ def stock(directory: Path) -> Iterator[Variant]:
 
 def _example_settings() -> tuple[Capacity, dict[str, str]]:
     """Return the offer and the properties that site.yml would compute for this machine from the example inventory."""
-    defaults = written(yaml.safe_load((ROOT / "inventory/example/group_vars/all/main.yml").read_text())["spark_defaults"])
+    example = yaml.safe_load((ROOT / "inventory/example/group_vars/all/main.yml").read_text())
+    defaults = recommended.spark_defaults(recommended.select(recommended.VARIABLES, example) | example)
     decommissioning = written(yaml.safe_load((ROOT / "roles/cluster/vars/main/main.yml").read_text())["cluster_leaving_properties"])
     request = AutoSizeRequest(cores=0, memory_mb=0, services_mb=SERVICES_MB, limits=True, properties=defaults)
     machine = Capacity(offered_cores(), offered_memory_mb() + 1024)

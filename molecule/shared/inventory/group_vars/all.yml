@@ -49,7 +49,8 @@ services: >-
   {{ (['zookeeper'] if 'zookeeper' in group_names else []) + (['spark-master'] if 'spark_masters' in group_names else [])
      + (['spark-worker'] if 'spark_workers' in group_names else []) }}
 
-secure: "{{ cluster_secure | default(false) | bool }}"
+# A play that has not loaded the role cluster lacks the computed default of cluster_secure.
+secure: "{{ cluster_secure | default(cluster_defaults is defined) | bool }}"
 
 # A shortened scenario skips the checks that another step also covers.
 brief: "{{ lookup('ansible.builtin.env', 'MOLECULE_DRILLS') | length > 0 }}"
