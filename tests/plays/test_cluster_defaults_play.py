@@ -74,8 +74,9 @@ def expect(values):
                 "spark_session_timeout_ms": 4000,
                 "spark_python_packages": [
                     "pandas>=2.2,<3",
-                    "pyarrow>=18",
+                    "pyarrow>=18,<23",
                     "numpy<2; python_version < '3.13'",
+                    "numpy>=2; python_version >= '3.13'",
                     "setuptools; python_version >= '3.12'",
                 ],
             },

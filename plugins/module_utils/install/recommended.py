@@ -101,8 +101,17 @@ VARIABLES = (
     Recommendation(
         "0.6",
         "spark_python_packages",
-        ["pandas>=2.2,<3", "pyarrow>=18", "numpy<2; python_version < '3.13'", "setuptools; python_version >= '3.12'"],
-        "Spark 3.5 imports distutils, which setuptools provides. Its pandas API needs numpy 1, whose last wheels are for Python 3.12.",
+        [
+            "pandas>=2.2,<3",
+            # Recent versions of pyarrow fail to import with numpy 1, but do not declare that requirement.
+            "pyarrow>=18,<23",
+            "numpy<2; python_version < '3.13'",
+            # numpy 1 has no wheels for these Pythons. Without this entry, uv cannot lock an offline bundle for all Pythons.
+            "numpy>=2; python_version >= '3.13'",
+            # Spark 3.5 imports distutils, which Python 3.12 has removed.
+            "setuptools; python_version >= '3.12'",
+        ],
+        "Supports pandas UDFs. In Spark 3.5, `pyspark.pandas` and `pyspark.ml` need numpy 1, and therefore Python 3.11 or 3.12.",
         MANAGED_PYTHON_FOR_SPARK_3,
     ),
     Recommendation("0.6", "spark_session_timeout_ms", 12000, "Avoids failovers while jobs slow down ZooKeeper's disk.", SPARKD),
