@@ -117,13 +117,9 @@ def _read_requirements_file(project: Project, tools: Tools) -> Unlocked:
         project.reject_or_warn(problem, tools.notice)
     groups = _group_options(project)
     # uv rejects -rFILE and editable URLs, so it reads a corrected copy of such a file.
-    if file.has_attached_values:
-        lines = requirements_file.flatten(project.source)
-    elif any(map(_is_editable_url, file.lines)):
-        lines = read_text(project.source).split("\n")
-    else:
+    if not file.has_attached_values and not any(map(_is_editable_url, file.lines)):
         return Unlocked((str(project.source), *groups), declared=file.requirements, fingerprint=file.text)
-    corrected = "\n".join(map(_remove_editable_option, lines))
+    corrected = "\n".join(map(_remove_editable_option, requirements_file.flatten(project.source)))
     return Unlocked(groups, stdin=corrected, declared=file.requirements, fingerprint=file.text)
 
 

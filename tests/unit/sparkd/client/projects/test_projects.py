@@ -350,3 +350,20 @@ def test_dollar_signs_in_an_env_file(laptop, monkeypatch, written, expected):
 def test_windows_needs_wsl(monkeypatch, capsys):
     monkeypatch.setattr(sys, "platform", "win32")
     assert cli.run(["submit", "--help"]) == 2 and "WSL" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"deps/prod.txt": "-r base.txt", "deps/base.txt": "EDITABLE\nrates==1.0"},
+        {"deps/prod.txt": "-r base.txt\nEDITABLE", "deps/base.txt": "rates==1.0"},
+        {"deps/prod.txt": "-c limits.txt\nEDITABLE\nrates", "deps/limits.txt": "rates==1.0", "limits.txt": "rates==2.0"},
+    ],
+)
+def test_an_editable_url_works_with_included_files(laptop, files):
+    laptop.publish("rates", "1.0", "2.0")
+    library = tree(laptop.top / "taxes", pyproject(name="taxes", more=BUILT) | {"src/taxes/__init__.py": ""})
+    run("sh", "-c", "git init && git add . && git -c user.name=a -c user.email=a@example.org commit -m first", cwd=library)
+    laptop.write({name: text.replace("EDITABLE", f"-e git+{library.as_uri()}#egg=taxes") for name, text in files.items()})
+    laptop.write({"main.py": "import rates, taxes; print(rates.VERSION)"})
+    assert laptop.output(*PROJECT, "--requirements", "deps/prod.txt", "--py", "main.py") == "1.0"
