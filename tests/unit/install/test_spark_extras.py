@@ -13,6 +13,7 @@ import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_config, spark_extras, spark_files, spark_secrets
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import Secret
 
 SHA256 = hashlib.sha256(b"jar").hexdigest()
 VERSIONS = {"spark_version": "4.3.0", "spark_extra_versions": ["3.5.9"], "_spark_extra_versions": ["3.5.9"], "spark_install_root": "/o"}
@@ -112,6 +113,13 @@ def test_the_directory_without_secrets_has_the_portable_defaults() -> None:
     inventory = variables(spark_inherit_defaults=True, spark_defaults={"spark.db.password": "hidden", "spark.speculation": "true"})
     entries = spark_files._configuration_files(inventory, lambda _, properties: str(properties), True, spark_extras.HostState(), [])
     (content,) = (entry["content"] for entry in entries if entry["path"] == "/c/without-secrets/portable-defaults.conf")
+    assert "spark.speculation" in content and "hidden" not in content
+
+
+def test_an_encrypted_value_with_an_ordinary_name_is_not_portable() -> None:
+    inventory = variables(spark_inherit_defaults=True, spark_defaults={"spark.myapp.seed": Secret("hidden"), "spark.speculation": "true"})
+    entries = spark_files._configuration_files(inventory, lambda _, properties: str(properties), True, spark_extras.HostState(), [])
+    (content,) = {entry["content"] for entry in entries if entry["path"].endswith("/portable-defaults.conf")}
     assert "spark.speculation" in content and "hidden" not in content
 
 

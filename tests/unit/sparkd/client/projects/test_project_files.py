@@ -108,3 +108,9 @@ def test_the_outer_ignore_rules_apply_in_a_git_hook(root, monkeypatch):
     tree(root, {".gitignore": ".env\n*.pem"})
     monkeypatch.setenv("GIT_DIR", str(root / ".git"))
     assert selected(root / "data/raw", is_project=True) == {"a.py", "top.csv", "Export.CSV"}
+
+
+def test_an_exception_in_sparkdignore_does_not_upload_ignored_directories_outside_a_repository(tmp_path):
+    rules = {".gitignore": "private/\n*.csv", ".sparkdignore": "!a.csv"}
+    tree(tmp_path, rules | dict.fromkeys(("a.csv", "private/key.pem", "private/deep/key.pem"), ""))
+    assert selected(tmp_path, is_project=True) - set(rules) == {"a.csv"}
