@@ -23,7 +23,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_packages import LOCK, lock_head, name_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import PYTHONS, Target, parse_lock
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import pip_config
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import pip_config, uv_logins
 
 #: The path of the lock file in an offline bundle.
 BUNDLED = f"wheels/{LOCK}"
@@ -67,14 +67,17 @@ def _uv(what: str, arguments: Sequence[str], directory: Path, fix: str, environm
     if importlib.util.find_spec("uv") is None:
         raise ArtifactError(f"spark_python_packages needs uv on the controller. Run: {sys.executable} -m pip install uv")
     command = [sys.executable, "-m", "uv", "--quiet", "--color=never", "pip", *arguments, f"--python={sys.executable}"]
+    variables = {**os.environ, **environment, **uv_logins.LOG_VARIABLES}
     try:
-        done = subprocess.run(
-            command, cwd=directory, env={**os.environ, **environment}, capture_output=True, text=True, timeout=wheels.PIP_TIMEOUT_S
-        )
+        done = subprocess.run(command, cwd=directory, env=variables, capture_output=True, text=True, timeout=wheels.PIP_TIMEOUT_S)
     except subprocess.TimeoutExpired:
         raise ArtifactError(f"uv did not {what} within {wheels.PIP_TIMEOUT_S} s. {fix}") from None
+    rejection = uv_logins.describe_rejection(done.stderr)
+    if rejection:
+        raise ArtifactError(f"uv could not {what}. {rejection}")
     if done.returncode:
-        raise ArtifactError(f"uv could not {what}: {' '.join(artifacts.without_logins(done.stderr).split()).rstrip('.')}. {fix}")
+        messages = artifacts.without_logins(uv_logins.remove_log(done.stderr))
+        raise ArtifactError(f"uv could not {what}: {' '.join(messages.split()).rstrip('.')}. {fix}")
 
 
 def resolve(wanted: Sequence[str], targets: Sequence[Target], previous: str = "", bundle: str = "") -> str:

@@ -46,7 +46,7 @@ def run(*command, cwd=None, env=None):
     return done.stdout.strip()
 
 
-class _Index(http.server.SimpleHTTPRequestHandler):
+class IndexHandler(http.server.SimpleHTTPRequestHandler):
     """Serves a directory of indexes. The index `private` needs the login ada:sesame."""
 
     def send_head(self):
@@ -61,7 +61,7 @@ class _Index(http.server.SimpleHTTPRequestHandler):
 
 @contextmanager
 def serving(directory, tls=None):
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(_Index, directory=directory)) as server:
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(IndexHandler, directory=directory)) as server:
         server.socket = tls.wrap_socket(server.socket, server_side=True) if tls else server.socket
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         try:

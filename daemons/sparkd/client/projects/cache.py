@@ -16,6 +16,8 @@ from .platforms import Platform
 
 #: Seconds after which an unused file is deleted from the cache.
 RETENTION_S = 14 * 24 * 3600
+#: This number is part of every key. Entries from before it may have public packages that 0.5.0 selected after a rejected login.
+_KEY_VERSION = 2
 
 
 @dataclass(frozen=True)
@@ -38,7 +40,7 @@ class Cache:
 
     def entry(self, *key: object) -> Path:
         """Return the path of the entry for a key. The entry may not exist."""
-        return self.directory / hashlib.sha256(repr((str(self.platform), key)).encode()).hexdigest()
+        return self.directory / hashlib.sha256(repr((_KEY_VERSION, str(self.platform), key)).encode()).hexdigest()
 
     def store(self, entry: Path, text: str) -> None:
         """Replace an entry atomically."""

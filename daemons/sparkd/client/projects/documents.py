@@ -41,6 +41,10 @@ class Table:
         """Return the strings of an array."""
         return tuple(item for item in self._array(name) if isinstance(item, str))
 
+    def integers(self, name: str) -> tuple[int, ...]:
+        """Return the integers of an array."""
+        return tuple(item for item in self._array(name) if isinstance(item, int))
+
     def table(self, name: str) -> Table:
         """Return a table."""
         value = self.get(name)

@@ -16,6 +16,8 @@ COMPILED = (
     "wheel for the workers, or build a manylinux wheel with cibuildwheel or auditwheel and list that wheel."
 )
 UNREACHABLE = "Failed to fetch|Request failed|Git operation failed"
+#: With these messages, uv and git report a missing or rejected login as a failed download.
+NEEDS_LOGIN = "Missing credentials|Authentication failed|could not read Username|returned error: 40[13]"
 _UV_DOWNGRADE_ADVICE = re.compile(r" ?Update `uv` by running.*")
 #: Patterns in a tool's output, each with the cause that it shows. The first match counts.
 CAUSES = (
@@ -26,7 +28,7 @@ CAUSES = (
     ),
     (f"{NO_COMPILER}|built wheel .* is not compatible|mesonpy|maturin|scikit_build", f"A package has compiled code. {COMPILED}"),
     ("UnknownIssuer|invalid peer certificate", "The index's certificate is not trusted. Set PIP_CERT to the file with its CA."),
-    ("401 Unauthorized|403 Forbidden|Missing credentials", "The index rejected the request. Put its login into its URL or ~/.netrc."),
+    (f"401 Unauthorized|403 Forbidden|{NEEDS_LOGIN}", "The index rejected the request. Put its login into its URL or ~/.netrc."),
     ("Hash mismatch", "A file differs from its recorded hash. Check the index, or lock the project again."),
     (UNREACHABLE, "A download failed. Check the network and the URL."),
     ("Failed to build", "A package's source does not build. Correct it, or use a version that has a wheel for the workers."),
@@ -49,6 +51,10 @@ class OutdatedLock(BuildError):
 
     def __init__(self, path: Path, expected: str, command: str) -> None:
         super().__init__(f"{path} is outdated, because it does not match {expected}. Run `{command}`, test the project, and submit again.")
+
+
+class RejectedLogin(BuildError):
+    """An index rejected its login. This is not a ToolError, so that no fallback for a failed tool continues the build."""
 
 
 class ToolError(BuildError):

@@ -42,6 +42,8 @@ class Indexes:
     allows_prereleases: bool
     #: The settings beyond `cache_key` that affect unpinned versions. The versions are selected again when these settings change.
     fingerprint: str
+    #: Pairs of an index URL and a status that means a missing package there, from uv's setting ignore-error-codes.
+    ignored_statuses: tuple[tuple[str, int], ...]
 
     def uv_variables(self, with_pip_indexes: bool) -> dict[str, str]:
         """Return the settings as uv's environment variables. A command line would expose the logins."""
@@ -107,6 +109,7 @@ def collect_indexes(project: Project, notice: Notice) -> Indexes:
         constraints=(*constraints, *os.environ.get("UV_CONSTRAINT", "").split()),
         allows_prereleases=allows_prereleases,
         fingerprint="\n".join(fingerprint),
+        ignored_statuses=_find_ignored_statuses(uv_settings),
     )
 
 
@@ -174,6 +177,14 @@ def _read_all_uv_settings(root: Path) -> list[Table]:
     return tables + [table.table("pip") for table in tables]
 
 
+def _find_ignored_statuses(uv_settings: Sequence[Table]) -> tuple[tuple[str, int], ...]:
+    ignored = []
+    for table in uv_settings:
+        for index in table.tables("index"):
+            ignored += [(index.text("url"), status) for status in index.integers("ignore-error-codes")]
+    return tuple(ignored)
+
+
 def _has_default_uv_index(project: Project) -> bool:
     if project.packages_only:
         return False
@@ -190,7 +201,7 @@ def _select_strategy(project: Project, pip: Mapping[str, str], lines: Sequence[L
     has_uv_variables = any(map(os.environ.get, ("UV_INDEX", "UV_EXTRA_INDEX_URL", "UV_INDEX_STRATEGY")))
     if has_uv_variables or any(map(_orders_indexes, uv_settings)):
         return ""
-    # With any other strategy than its default, uv does not report a rejected login. A remote file may name an extra index.
+    # A remote file may name an extra index.
     if not pip.get("extra-index-url") and not any(line.extra_index_urls or urls.is_url(line.include) for line in lines):
         return ""
     if project.kind is SourceKind.REQUIREMENTS:

@@ -8,7 +8,7 @@ import tomllib
 
 from . import urls
 from .documents import Table, read_toml
-from .errors import BuildError, OutdatedLock, ToolError
+from .errors import BuildError, OutdatedLock, RejectedLogin, ToolError
 from .lock_pylock import select_packages
 from .platforms import Platform
 from .tools import Tools
@@ -48,7 +48,7 @@ def _check_current(project: Project, tools: Tools, lock: Table, python_option: s
     # Without pip's indexes, uv may go online only if the lock already uses the public index.
     is_public = any(urls.is_public_index(package.text("source.registry")) for package in lock.tables("package"))
     offline = [] if is_public else ["--offline"]
-    with contextlib.suppress(ToolError):
+    with contextlib.suppress(RejectedLogin, ToolError):  # The login may be only in pip's settings.
         tools.uv(purpose, "lock", options + offline, variables=tools.setuptools_variables(), with_pip_indexes=False)
         return
     try:

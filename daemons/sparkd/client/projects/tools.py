@@ -14,9 +14,9 @@ from pathlib import Path
 
 from packaging.version import Version
 
-from ...shared import pip_config
+from ...shared import pip_config, uv_logins
 from .cache import Cache, sha256
-from .errors import NO_COMPILER, OLDEST_UV, BuildError, ToolError
+from .errors import NO_COMPILER, OLDEST_UV, BuildError, RejectedLogin, ToolError
 from .indexes import Indexes
 from .platforms import Platform
 from .values import Notice
@@ -44,13 +44,14 @@ class Tools:
         variables: Mapping[str, str] | None = None,
         with_pip_indexes: bool = True,
     ) -> str:
-        """Run a uv command such as "pip install", and return its stdout."""
+        """Run a uv command such as "pip install", and return its stdout. Raises RejectedLogin, even if uv succeeds, and ToolError."""
         environment = {
             "UV_SYSTEM_CERTS": "true",  # The system's CA certificates include those of a company's index.
             **self.indexes.uv_variables(with_pip_indexes),
             **os.environ,
             **(variables or {}),
             **self._certificates,
+            **uv_logins.LOG_VARIABLES,
         }
         if environment.get("UV_OFFLINE"):  # uv rejects a refresh while it is offline.
             arguments = [argument for argument in arguments if not argument.startswith("--refresh")]
@@ -126,8 +127,12 @@ class Tools:
         environment = {"UV_PYTHON_DOWNLOADS": "never", **variables, "NO_COLOR": "1"}
         environment.pop("UV_FROZEN", None)  # This variable conflicts with the check of the lock.
         result = subprocess.run(command, env=environment, cwd=self.directory, input=stdin.encode(), capture_output=True, check=False)
+        stderr = result.stderr.decode(errors="replace")
+        rejection = uv_logins.describe_rejection(stderr, self.indexes.ignored_statuses)
+        if rejection:
+            raise RejectedLogin(f"Cannot {purpose}. {rejection}")
         if result.returncode:
-            raise ToolError(purpose, Path(command[0]).name, (result.stderr or result.stdout).decode(errors="replace"))
+            raise ToolError(purpose, Path(command[0]).name, uv_logins.remove_log(stderr) or result.stdout.decode(errors="replace"))
         return result.stdout.decode()
 
 

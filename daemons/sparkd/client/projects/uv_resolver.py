@@ -8,15 +8,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from ...shared.secret_keys import public_url
 from . import pylock
-from .errors import UNREACHABLE, ToolError
+from .errors import NEEDS_LOGIN, UNREACHABLE, ToolError
 from .platforms import PROVIDED
 from .pylock import Package
 from .tools import Tools
 
 _FAILED_BUILD = re.compile(r"Failed to [a-z ]*build `([\w.-]+)==")
-_REJECTED_LOGIN = re.compile(r"index URL \((\S+)\) could not be queried[^(]*\(401 Unauthorized\)")
 
 
 @dataclass(frozen=True)
@@ -37,7 +35,7 @@ class Query:
 
 
 def run(query: Query, tools: Tools, variables: Mapping[str, str] | None = None) -> tuple[Package, ...]:
-    """Return the packages that uv selects. Raises ToolError."""
+    """Return the packages that uv selects. Raises RejectedLogin, ToolError."""
     output = tools.cache.write_temporary("pylock.toml", pylock.render(query.preferred))
     options = [*query.arguments, "-", f"--output-file={output}", "--generate-hashes", "--no-universal"]
     options += [f"--only-binary={name}" for name in query.wheels_only]
@@ -57,7 +55,7 @@ def cache_entry(tools: Tools, *key: object) -> Path:
 
 
 def select_versions(query: Query, fingerprint: str, tools: Tools, with_spark: bool) -> tuple[Package, ...]:
-    """Resolve requirements, with wheels wherever a wheel satisfies the requirement. Raises ToolError.
+    """Resolve requirements, with wheels wherever a wheel satisfies the requirement. Raises RejectedLogin, ToolError.
 
     Packages from an index keep their versions while the query and `fingerprint` are unchanged. Without `with_spark`, PySpark is excluded,
     so that its large source distribution is not downloaded.
@@ -69,14 +67,7 @@ def select_versions(query: Query, fingerprint: str, tools: Tools, with_spark: bo
     arguments += [f"--refresh-package={package.name}" for package in previous if _can_change(package)]
     preferred = tuple(package for package in previous if not _can_change(package))
     query = replace(query, arguments=tuple(arguments), preferred=preferred)
-    try:
-        packages = _run_with_fallbacks(query, previous, tools, with_spark)
-    except ToolError as error:
-        if not re.search(UNREACHABLE, error.output):
-            _report_rejected_login(query, tools)
-        raise
-    if _versions(packages) != _versions(previous) and _report_rejected_login(query, tools):
-        return packages  # Cached versions would remain after the user has corrected the login.
+    packages = _run_with_fallbacks(query, previous, tools, with_spark)
     tools.cache.store(entry, pylock.render_without_logins(packages))
     return packages
 
@@ -87,30 +78,12 @@ def _run_with_fallbacks(query: Query, previous: tuple[Package, ...], tools: Tool
         return _run_allowing_sources(query, previous, tools) if with_spark else run(query.require_wheel(":all:"), tools)
     except ToolError as error:
         is_unreachable = re.search(UNREACHABLE, error.output)
-        if is_unreachable and previous:
+        if is_unreachable and previous and not re.search(NEEDS_LOGIN, error.output):
             tools.notice(f"warning: A package source is unreachable, so {query.source_name} has the versions of the last submission.")
             return previous
         if is_unreachable or with_spark:
             raise
         return _run_allowing_sources(query, previous, tools)
-
-
-def _versions(packages: Sequence[Package]) -> set[tuple[str, str]]:
-    return {(package.name, package.version) for package in packages}
-
-
-def _report_rejected_login(query: Query, tools: Tools) -> bool:
-    """Warn and return True if an index rejects its login. This resolves again, because only uv's default strategy reports a rejection."""
-    if not tools.indexes.strategy:
-        return False
-    try:
-        run(query.require_wheel(":all:"), tools, {"UV_INDEX_STRATEGY": "first-index"})
-    except ToolError as error:
-        if rejected := _REJECTED_LOGIN.search(error.output):
-            problem = f"The index {public_url(rejected[1])} rejected the login, so packages come only from the other indexes."
-            tools.notice(f"warning: {problem} Put a valid login into its URL or ~/.netrc.")
-            return True
-    return False
 
 
 def _can_change(package: Package) -> bool:

@@ -8,7 +8,7 @@ import ssl
 import sys
 
 import pytest
-from project_jobs import MINOR, REQUIREMENTS, UV, pyproject, run, serving, tree
+from project_jobs import REQUIREMENTS, UV, pyproject, run, serving, tree
 from project_jobs import laptop as laptop
 from project_jobs import online as online
 from secure_web import SecureWeb
@@ -16,8 +16,7 @@ from wheels import wheel
 
 from sparkd.client import ClientError
 from sparkd.client.projects import requirements_file
-from sparkd.shared import pip_config
-from sparkd.shared.secret_keys import redact_urls
+from sparkd.client.projects.cache import Cache
 
 VERSIONS = ("1.0", "2.0", "3.0", "4.0", "5.0rc1")
 
@@ -110,20 +109,6 @@ def test_pips_strategy_applies_to_a_pyproject_only_on_request(laptop, extra, mon
     assert laptop.output() == "3.0" and "take precedence" not in laptop.notices
 
 
-def test_a_login_that_an_extra_index_rejects_is_reported(laptop, monkeypatch, capsys):
-    laptop.publish("rates", "3.0")
-    laptop.publish("rates", "4.0", index="private")
-    monkeypatch.setenv("PIP_EXTRA_INDEX_URL", f"{laptop.url.replace('//', '//ada:expired@')}/private")
-    laptop.write({"requirements.txt": "rates==4.0"})
-    with pytest.raises(ClientError):
-        laptop.send()
-    assert "/private rejected the login" in capsys.readouterr().err
-    laptop.write({"requirements.txt": "rates"})
-    assert laptop.output() == "3.0" and "rejected the login" in laptop.notices and "expired" not in laptop.notices
-    monkeypatch.setenv("PIP_EXTRA_INDEX_URL", f"{laptop.url.replace('//', '//ada:sesame@')}/private")
-    assert laptop.output() == "4.0" and "rejected" not in laptop.notices
-
-
 def test_a_locked_version_is_found_if_the_extra_index_has_it_only_for_other_platforms(laptop, extra, monkeypatch):
     monkeypatch.setenv("PIP_EXTRA_INDEX_URL", extra)
     laptop.publish("rates", "2.0", index="extra", tag="py3-none-win_amd64")
@@ -155,18 +140,34 @@ def test_uvs_variables_apply_together_with_pips_constraints(laptop, monkeypatch,
     assert laptop.output() == "1.0"
 
 
-@pytest.mark.parametrize(("option", "expected"), [("", "2.0"), ("--extra-index-url EXTRA", "3.0")])
-def test_versions_that_0_4_0_cached_are_kept_unless_they_can_differ_from_pips(laptop, extra, option, expected):
-    text = f"{option.replace('EXTRA', extra)}\nrates"
-    laptop.write({"requirements.txt": text})
-    pip = pip_config.read(os.environ, "install")
-    indexes = redact_urls(repr(([], [pip.get(name) for name in ("index-url", "extra-index-url", "find-links", "no-index")])))
-    query = ((text, [str(laptop.root / "requirements.txt")]), "", False)
-    key = repr((f"Python {MINOR}.2 on x86_64-manylinux_2_36", (indexes, laptop.root, query)))
-    wheels = f'[{{"url" = "{laptop.url}/company/rates/rates-2.0-py3-none-any.whl", "hashes" = {{}}}}]'
-    entry = f'packages = [{{"version" = "2.0", "wheels" = {wheels}, "name" = "rates"}}]'
-    tree(laptop.top / "my cache/sparkd/requirements", {hashlib.sha256(key.encode()).hexdigest(): entry})
-    assert laptop.output() == expected
+def cache_as_0_5_0(laptop, monkeypatch):
+    """Submit the project with the cache keys of release 0.5.0."""
+
+    def entry(cache, *key):
+        return cache.directory / hashlib.sha256(repr((str(cache.platform), key)).encode()).hexdigest()
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Cache, "entry", entry)
+        laptop.send()
+
+
+def test_versions_and_archives_that_0_5_0_cached_are_not_reused(laptop, monkeypatch):
+    laptop.publish("rates", "0.1")
+    laptop.write({"requirements.txt": f"--extra-index-url {laptop.url}/extra\nrates"})
+    cache_as_0_5_0(laptop, monkeypatch)
+    laptop.publish("rates", "2.0", index="extra")
+    assert laptop.output() == "2.0"
+    laptop.write({"requirements.txt": "rates==0.1"})
+    assert laptop.output() == "0.1" and "Building" in laptop.notices
+
+
+def test_versions_that_0_5_0_cached_are_no_fallback_for_an_unreachable_index(laptop, monkeypatch):
+    laptop.publish("rates", "0.1")
+    with serving(laptop.top / "indexes") as url:
+        laptop.write({"requirements.txt": f"--extra-index-url {url}/extra\nrates"})
+        cache_as_0_5_0(laptop, monkeypatch)
+    with pytest.raises(ClientError, match="A download failed"):
+        laptop.send()
 
 
 def test_an_untrusted_index_works_with_trusted_host_or_with_its_ca(laptop, monkeypatch):

@@ -1,0 +1,51 @@
+"""Finds a rejected login in uv's output. The client and the roles share this module. No I/O.
+
+With an `unsafe-*` index strategy, uv treats the statuses 401 and 403 as a missing package, and takes a package of the same name from
+another index. Only uv's request log shows these responses. A second resolution with another strategy would miss some of them, because it
+stops at the first index that has a package, and at the first conflict.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator
+from urllib.parse import urlsplit
+
+from .secret_keys import public_url
+
+#: With these variables, uv writes its request log to stderr, even with --quiet.
+LOG_VARIABLES = {"RUST_LOG": "uv_client=trace", "UV_LOG_CONTEXT": "0"}
+
+_LOG_LINE = re.compile(r"(?m)^(?:TRACE|DEBUG|INFO|WARN) .*\n?")
+_REJECTION = re.compile(r"\b(?P<status>40[13]) (?:Unauthorized|Forbidden)\b.*?(?P<url>https?://[^\s`]+)")
+_FAILED_DOWNLOAD = re.compile(r"HTTP status client error \((?P<status>40[13]) \w+\) for url \((?P<url>\S+)\)")
+
+
+def remove_log(stderr: str) -> str:
+    """Return uv's messages without the request log."""
+    return _LOG_LINE.sub("", stderr)
+
+
+def describe_rejection(stderr: str, ignored: Collection[tuple[str, int]] = ()) -> str:
+    """Return the error message for a rejected login, or "". `ignored` has pairs of an index URL and its status for a missing package."""
+    allowed = {(public_url(url).rstrip("/"), status) for url, status in ignored}
+    for url, status in _find_rejections(stderr):
+        if (url, status) not in allowed and not (status == 403 and _is_pytorch(url)):
+            return f"The index at {url} rejected the login (HTTP {status}). Put a valid login into the index's URL or ~/.netrc."
+    return ""
+
+
+def _find_rejections(stderr: str) -> Iterator[tuple[str, int]]:
+    """Yield the URL without secrets and the status of each rejected download and each rejecting index."""
+    for download in _FAILED_DOWNLOAD.finditer(" ".join(remove_log(stderr).split())):
+        yield public_url(download["url"]), int(download["status"])
+    for response in _REJECTION.finditer("".join(_LOG_LINE.findall(stderr))):
+        url = public_url(response["url"])
+        # Only a package's page, INDEX/NAME/, counts here. Some stores reject a HEAD request for a file, which uv then downloads with GET.
+        if url.endswith("/"):
+            yield url.rsplit("/", 2)[0], int(response["status"])
+
+
+def _is_pytorch(url: str) -> bool:
+    """Return whether a URL belongs to PyTorch's index, which has no login and responds with 403 for a missing package."""
+    return (urlsplit(url).hostname or "").endswith(".pytorch.org")
