@@ -41,6 +41,12 @@ def mount_points() -> set[Path]:
     return set(map(Path, mounted(Path("/proc/self/mountinfo"))))
 
 
+def mount_points_in(directory: Path) -> list[str]:
+    """Return the mount points at or below a directory. A recursive removal of the directory would empty their file systems."""
+    real = directory.parent.resolve() / directory.name  # A removal does not follow the directory itself if it is a link.
+    return sorted(str(point) for point in mount_points() if point.is_relative_to(real))
+
+
 def disks(mount: str, mountinfo: Path, sysfs: Path) -> list[str]:
     """Return the disks of the file system at a mount point. A file system without a block device is named by its type and number."""
     # The last mount hides earlier mounts at the same point.

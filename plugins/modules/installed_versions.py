@@ -11,6 +11,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.installed_versions import Plan, explanation, plan
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import User, users
 
@@ -20,6 +21,7 @@ short_description: Remove old versions of a program, except those that a process
 description:
   - Considers only directories with the marker file of M(artifact_unpack), so the install root may be shared with other software.
   - Warns about each version that is kept because a process uses it, and names the process.
+  - Keeps a version that contains a mount point, with a warning.
 options:
   root:
     description: Directory that contains the versions.
@@ -93,7 +95,7 @@ def newest_first(root: Path, prefix: str) -> list[str]:
 
 
 def decide(root: Path, prefix: str, wanted: list[str], keep: int, elsewhere: dict[str, list[dict[str, Any]]]) -> Plan:
-    """Inspect the installed versions and the running processes, and return the removal plan."""
+    """Inspect the installed versions, their mount points and the running processes, and return the removal plan."""
     installed, configured = newest_first(root, prefix), {Path(path).resolve().name for path in wanted}
     if not plan(installed, configured, keep, {}).remove:
         return Plan((), {})
@@ -101,7 +103,13 @@ def decide(root: Path, prefix: str, wanted: list[str], keep: int, elsewhere: dic
     for host, found in {"": users(str(root), prefix), **elsewhere}.items():
         for user in (User(**fields) for fields in found):
             in_use.setdefault(user.version, []).append(f"{user} on {host}" if host else str(user))
-    return plan(installed, configured, keep, in_use)
+    obsolete = plan(installed, configured, keep, in_use)
+    mount_points = {name: mounts.mount_points_in(root / name) for name in obsolete.remove}
+    return Plan(
+        remove=tuple(name for name in obsolete.remove if not mount_points[name]),
+        spared=obsolete.spared,
+        mounted={name: points for name, points in mount_points.items() if points},
+    )
 
 
 def main() -> None:
@@ -123,6 +131,11 @@ def main() -> None:
     found = decide(root, given["prefix"], given["wanted"], given["keep"], given["elsewhere"])
     for name, who in found.spared.items():
         module.warn(explanation(str(root / name), who, given["variable"]))
+    for name, points in found.mounted.items():
+        module.warn(
+            f"{root / name} is kept despite {given['variable']}, because a file system is mounted at {', '.join(points)}. "
+            "To remove this version, unmount the file system, and run the playbook site."
+        )
     try:
         for name in found.remove if not (module.check_mode or given["dry_run"]) else ():
             shutil.rmtree(root / name)

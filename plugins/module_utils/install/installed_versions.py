@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 
 @dataclass(frozen=True)
@@ -12,6 +12,8 @@ class Plan:
 
     remove: tuple[str, ...]
     spared: Mapping[str, Sequence[str]]
+    #: The obsolete versions that are kept because they contain mount points, each with these mount points.
+    mounted: Mapping[str, Sequence[str]] = field(default_factory=dict)
 
 
 def plan(newest_first: Sequence[str], wanted: Collection[str], keep: int, in_use: Mapping[str, Sequence[str]]) -> Plan:

@@ -12,6 +12,7 @@ import tempfile
 from pathlib import Path
 from typing import IO, Any
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.record import MARKER as MARKER
 
 MODE = 0o755
@@ -81,6 +82,9 @@ def place(params: dict[str, Any], check_mode: bool) -> dict[str, Any]:
         if closed and not check_mode:
             dest.chmod(MODE)
         return {"changed": closed, "needed": False}
+    mount_points = mounts.mount_points_in(dest)
+    if mount_points:
+        raise UnpackError(f"Replacing the directory would delete the files mounted at {', '.join(mount_points)}. Unmount them first.")
     if check_mode:
         return {"changed": True, "needed": False, "msg": f"would unpack {wanted[:12]} into {dest}"}
     problems = []

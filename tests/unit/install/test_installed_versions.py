@@ -9,6 +9,8 @@ from typing import Any
 
 import pytest
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import unpack
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.installed_versions import Plan, explanation, plan
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import users
 from ansible_collections.spark_ha.standalone.plugins.modules import installed_versions
@@ -100,3 +102,18 @@ def test_processes_are_not_inspected_if_no_version_is_obsolete(root: Path, monke
     monkeypatch.setattr(installed_versions, "users", lambda *_: pytest.fail("looked at all processes"))
     shutil.rmtree(root / "spark-4.2.0")
     assert installed_versions.decide(root, "spark-", [f"{root}/current"], 1, {}) == Plan((), {})
+
+
+@pytest.mark.parametrize("mount", ["spark-4.2.0", "spark-4.2.0/data"])
+def test_a_version_with_a_mount_point_is_kept(root: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, mount: str) -> None:
+    monkeypatch.setattr(mounts, "mount_points", lambda: {root, root / mount, root / "spark-4.2.10"})
+    (tmp_path / "link").symlink_to(root)
+    result = installed_versions.decide(tmp_path / "link", "spark-", [f"{root}/current"], 0, {})
+    assert result.remove == ("spark-4.2.1",)
+    assert result.mounted == {"spark-4.2.0": [str(root / mount)]}
+
+
+def test_a_version_with_a_mount_point_is_not_replaced(root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(mounts, "mount_points", lambda: {root / "spark-4.2.0/data"})
+    with pytest.raises(unpack.UnpackError, match=r"spark-4\.2\.0/data"):
+        unpack.place({"dest": root / "spark-4.2.0", "sha256": "other", "candidates": []}, check_mode=False)
