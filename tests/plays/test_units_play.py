@@ -297,6 +297,11 @@ def test_the_services_of_the_election_have_priority_over_all_slices(rendered, na
         assert int(setting(unit, "OOMScoreAdjust")) < 0
 
 
+def test_daemons_do_not_swap_but_jobs_in_the_workers_unit_may(rendered):
+    assert {setting(host[name], "MemorySwapMax") for host in rendered.values() for name in ("zookeeper", "master", "latchkeeper")} == {"0"}
+    assert {name for name, host in rendered.items() if setting(host["worker"], "MemorySwapMax") == "0"} == {"sparkd", "users"}
+
+
 def test_jobs_inherit_no_protection_from_the_oom_killer(rendered):
     """Only sparkd's shim resets the score."""
     assert not setting(rendered["apache"]["worker"], "OOMScoreAdjust") and not setting(rendered["sparkd"]["launcher@"], "OOMScoreAdjust")

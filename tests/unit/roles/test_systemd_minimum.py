@@ -31,7 +31,8 @@ DIRECTIVES = """After Before CapabilityBoundingSet Description Documentation Dyn
     RestrictNamespaces RestrictRealtime RuntimeDirectory RuntimeDirectoryMode RuntimeDirectoryPreserve StartLimitIntervalSec
     SuccessExitStatus SyslogIdentifier SystemCallArchitectures SystemCallFilter TasksMax TimeoutStartSec TimeoutStopSec Type UMask User
     WantedBy Wants WatchdogSec WorkingDirectory
-    CollectMode CPUWeight DefaultDependencies Delegate IOWeight MemoryLow Slice StandardInput StandardOutput TemporaryFileSystem"""
+    CollectMode CPUWeight DefaultDependencies Delegate IOWeight MemoryLow MemorySwapMax Slice StandardInput StandardOutput
+    TemporaryFileSystem"""
 #: systemd 239 ignores these directives, and the service still works. Its behavior after an OOM kill equals OOMPolicy=continue.
 HARMLESS = "LogRateLimitIntervalSec OOMPolicy ProtectClock ProtectHostname ProtectKernelLogs ProtectProc RestrictSUIDSGID"
 
