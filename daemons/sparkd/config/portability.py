@@ -63,6 +63,13 @@ _CLASS = re.compile(r"(?<![^\s,=])(?:[a-z]\w*\.)+[A-Z][\w$]*(?![^\s,])")
 _PATH = re.compile(r"""(?:^|[\s,=@"']|(?<!hdfs):)(?:/[^/\s]|[.~]/|file:|local:|-javaagent:|-agent(?:lib|path):)|\$\{(?:env|system)""")
 #: In Azure's URLs, the text before the @ is a container and not a login.
 _AZURE_CONTAINER = re.compile(r"\b((?:abfs|wasb)s?://)[a-z0-9-]+@")
+#: A setting whose name ends in "auth" holds a credential, unless its value selects a mechanism.
+_AUTH_NAME = re.compile(r"(?i)[._-]auth$")
+_AUTH_MECHANISM = re.compile(r"(?i)true|false|yes|no|on|off|[01]?|none|simple|basic|plain|kerberos|ldap|(?:no)?sasl|oauth2?|iam|required")
+#: By convention, an environment variable NAME_KEY holds a credential, unless it names a column or an object.
+_KEY_VARIABLE = re.compile(r"Env\.\w+_KEY$")
+_DATA_KEY = re.compile(r"[._](?:CACHE|FOREIGN|GROUP|JOIN|MERGE|OBJECT|PARTITION|PRIMARY|PUBLIC|RECORD|ROUTING|ROW|SHARD|SORT|UNIQUE)_KEY$")
+_AUTHORIZATION_HEADER = re.compile(r"(?i)\bbearer(?:\\? +|%20)\w|\bauthorization\s*:")
 
 
 def is_inheritable(key: str) -> bool:
@@ -94,7 +101,16 @@ def _is_private(key: str, value: str, pattern: str) -> bool:
     if key == REDACTION_KEY:
         return is_secret(key, value)
     text = _AZURE_CONTAINER.sub(r"\1", value)
-    return is_secret(key, value) or redact(text) != text or matches_redaction(pattern, key, value)
+    return is_secret(key, value) or redact(text) != text or matches_redaction(pattern, key, value) or _may_be_credential(key, value)
+
+
+def _may_be_credential(key: str, value: str) -> bool:
+    """Return whether a setting is probably a credential. These rules are too wide for `is_secret`, which also makes files private."""
+    if _AUTH_NAME.search(key):
+        return not _AUTH_MECHANISM.fullmatch(value)
+    if _KEY_VARIABLE.search(key) and not _DATA_KEY.search(key):
+        return True
+    return bool(_AUTHORIZATION_HEADER.search(value))
 
 
 def _needs_host(key: str, value: str) -> bool:

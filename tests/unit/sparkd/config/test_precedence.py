@@ -29,6 +29,12 @@ def test_ordinary_defaults_are_portable():
         "spark.myapp.inputs": "abfss://container@account.dfs.core.windows.net/w,hdfs:/w",
         "spark.shuffle.service.port": "7337",
         "spark.myapp.format": "yyyy/MM/dd",
+        "spark.myapp.auth": "Kerberos",
+        "spark.myapp.mail.auth": "true",
+        "spark.myapp.join.key": "customer_id",
+        "spark.executorEnv.PARTITION_KEY": "day",
+        "spark.hadoop.fs.azure.account.auth.type": "OAuth",
+        "spark.executor.extraJavaOptions": "-Dscheme=Bearer -Dretries=2",
     }
     assert portable(defaults) == defaults
 
@@ -38,6 +44,11 @@ def test_ordinary_defaults_are_portable():
     [
         {"spark.hadoop.fs.s3a.secret.key": "x"},
         {"spark.myapp.seed": Secret("x")},
+        {"spark.redis.auth": "x"},
+        {"spark.executorEnv.REDISCLI_AUTH": "x"},
+        {"spark.executorEnv.FERNET_KEY": "x"},
+        {"spark.driver.extraJavaOptions": '-Dhttp.header="Bearer abc.def"'},
+        {"spark.driver.extraJavaOptions": '-Dhttp.header="Authorization: Basic YTpi"'},
         {"spark.myapp.database": "postgresql://etl:pw@db/x"},
         {"spark.myapp.input": "https://files/a.csv?grant=x"},
         {"spark.sql.extensions": "Extensions"},
