@@ -101,7 +101,7 @@ def _usage_fields(driver: Mapping[str, Any]) -> dict[str, str]:
 
 def _details(row: Mapping[str, Any]) -> str:
     """Format a driver's fields and its state history."""
-    nested = ("story", "usage", "last_application", "executor_failure")
+    nested = ("story", "usage", "last_application", "executor_failure", "heaps_mb")
     fields = {name.removesuffix("_ms"): _field(name, value) for name, value in row.items() if name not in nested and value is not None}
     fields |= _usage_fields(row)
     if not row.get("crash_loop"):
@@ -140,7 +140,7 @@ def _print_failure(client: Client, row: Mapping[str, Any]) -> None:
 
     failed = row["state"] == "FAILED" or row.get("crash_loop")
     tail, cause = _stderr_tail(client, row["id"]) if failed else ("", "")
-    messages = diagnosis.combine(row.get("executor_failure", ""), cause)
+    messages = diagnosis.combine(row.get("executor_failure", ""), cause, row.get("heaps_mb", {}))
     if messages:
         print("\nDiagnosis:", *map(plain, messages), sep="\n")
     if tail:

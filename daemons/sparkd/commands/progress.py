@@ -86,7 +86,7 @@ class Progress:
     def show_causes(self, row: Mapping[str, Any]) -> None:
         """Repeat the causes after a driver has failed, because stack traces have usually followed the warnings."""
         if row["state"] == "FAILED" or row.get("timed_out"):
-            for message in diagnosis.combine(row.get("executor_failure", ""), self._stderr.cause):
+            for message in diagnosis.combine(row.get("executor_failure", ""), self._stderr.cause, row.get("heaps_mb", {})):
                 self._report(f"sparkd submit: {message}")
 
     def _warn_once(self, message: str) -> None:

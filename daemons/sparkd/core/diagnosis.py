@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
+from dataclasses import dataclass
 
 #: Spark's SparkExitCode.OOM and ExecutorExitCode.DISK_STORE_FAILED_TO_CREATE_DIR, and the exit status after SIGKILL.
 EXIT_OOM, EXIT_NO_DIRECTORY, EXIT_SIGKILL = 52, 53, 137
@@ -12,6 +14,7 @@ HOST_OOM = "killed because the host ran out of memory"
 LINE_BYTES = 64 * 1024
 
 _HEAP_ADVICE = "Raise --executor-memory, or split the data into more partitions."
+_DRIVER_HEAP_ADVICE = "The tasks run in the driver, so raise --memory."
 _MEMORY_ADVICE = "Raise the memory outside the heap with --conf spark.executor.memoryOverhead=SIZE."
 _HOST_ADVICE = "Reserve more memory for each executor with --executor-memory, or lower the worker's offer (spark_worker_memory)."
 _DISK_ADVICE = "Free space on that host, or move the scratch directories to a larger disk (spark_local_dir, or SPARK_LOCAL_DIRS)."
@@ -30,30 +33,53 @@ _REMOTE_ERROR = re.compile(rb"SQLException|BatchUpdateException|RemoteException"
 _HEAP_ERROR = re.compile(rb"OutOfMemoryError: (?:Java heap space|GC overhead limit|\[UNABLE_TO_ACQUIRE_MEMORY\])")
 
 
-def proven_exit_cause(status: int | None, message: str, over_limit: bool) -> str:
+@dataclass(frozen=True)
+class ExecutorMemory:
+    """An executor's sizes, which are 0 if unknown. The advice names them, because a guessed value can be lower than a computed size."""
+
+    heap_mb: int = 0
+    #: The rest of the memory limit: the overhead, the Python memory and the off-heap memory.
+    outside_heap_mb: int = 0
+
+
+def _with_heap(advice: str, heap_mb: int) -> str:
+    return f"{advice} The configured heap was {heap_mb} MiB." if heap_mb else advice
+
+
+def proven_exit_cause(status: int | None, message: str, over_limit: bool, memory: ExecutorMemory) -> str:
     """Return the text that follows an executor's name if its exit proves a lack of memory, or ""."""
     if over_limit:
-        return f"was killed for exceeding its memory limit. {_MEMORY_ADVICE}"
+        size = f" The limit allowed {memory.outside_heap_mb} MiB outside the heap." if memory.outside_heap_mb else ""
+        return f"was killed for exceeding its memory limit. {_MEMORY_ADVICE}{size}"
     if HOST_OOM in message:
-        return f"was {HOST_OOM}. {_HOST_ADVICE}"
+        return f"was {HOST_OOM}. {_with_heap(_HOST_ADVICE, memory.heap_mb)}"
     if status == EXIT_OOM:
-        return f"exited with an OutOfMemoryError (exit code {status}), which usually means that its heap is too small. {_HEAP_ADVICE}"
+        advice = _with_heap(_HEAP_ADVICE, memory.heap_mb)
+        return f"exited with an OutOfMemoryError (exit code {status}), which usually means that its heap is too small. {advice}"
     return ""
 
 
-def possible_exit_cause(status: int | None) -> str:
+def possible_exit_cause(status: int | None, memory: ExecutorMemory) -> str:
     """Return the text that follows an executor's name if its exit only suggests a lack of memory or disk space, or ""."""
     if status == EXIT_SIGKILL:
-        return f"was killed by SIGKILL, possibly for lack of memory. Check that host's kernel log for the OOM killer. {_HOST_ADVICE}"
+        advice = _with_heap(_HOST_ADVICE, memory.heap_mb)
+        return f"was killed by SIGKILL, possibly for lack of memory. Check that host's kernel log for the OOM killer. {advice}"
     if status == EXIT_NO_DIRECTORY:
         return f"could not create a scratch directory (exit code {status}), possibly because the disk is full. {_DISK_ADVICE}"
     return ""
 
 
-def combine(executor_failure: str, stderr_cause: str) -> list[str]:
-    """Return the messages to display. A lack of heap is named once, although both sources usually report it."""
+def combine(executor_failure: str, stderr_cause: str, heaps_mb: Mapping[str, int]) -> list[str]:
+    """Return the messages to display. A lack of heap is named once, although both sources usually report it.
+
+    `heaps_mb` has the known heap sizes of the "driver" and of an "executor".
+    """
     if _HEAP_ADVICE in executor_failure and _HEAP_ADVICE in stderr_cause:
         return [executor_failure]
+    if _HEAP_ADVICE in stderr_cause:
+        stderr_cause = _with_heap(stderr_cause, heaps_mb.get("executor", 0))
+    elif _DRIVER_HEAP_ADVICE in stderr_cause:
+        stderr_cause = _with_heap(stderr_cause, heaps_mb.get("driver", 0))
     return [message for message in (executor_failure, stderr_cause) if message]
 
 
@@ -86,5 +112,5 @@ class StderrScanner:
         elif self._task_host and b"No space left on device" in line and not _REMOTE_ERROR.search(line):
             self.cause = f"A task on {self._task_host} ran out of disk space for its scratch files or its output. {_DISK_ADVICE}"
         elif self._task_host and _HEAP_ERROR.search(line):
-            advice = "The tasks run in the driver, so raise --memory." if self._in_driver else _HEAP_ADVICE
+            advice = _DRIVER_HEAP_ADVICE if self._in_driver else _HEAP_ADVICE
             self.cause = f"A task on {self._task_host} ran out of heap (OutOfMemoryError). {advice}"

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from . import diagnosis
+from . import diagnosis, memory_limits
 from .entities import Application, Driver, Executor, Worker, shortened
 from .state import ClusterState
 from .states import ExecutorState
-from .values import ProcessReport, exit_status
+from .values import ProcessReport, ResourceProfile, exit_status
 
 
 def finish_reason(app_id: str) -> str:
@@ -24,9 +24,10 @@ def record_exit(cluster: ClusterState, executor: Executor, worker: Worker, proce
     if executor.state is ExecutorState.DECOMMISSIONED or process.state != "EXITED":
         return
     application = cluster.applications[executor.app_id]
-    cause = _proven_cause(process)
+    memory = _executor_memory(application.profiles.get(executor.profile_id), executor.cores)
+    cause = _proven_cause(process, memory)
     if not cause and not application.executor_failure:
-        cause = diagnosis.possible_exit_cause(exit_status(process.exit_code))
+        cause = diagnosis.possible_exit_cause(exit_status(process.exit_code), memory)
     _store(cluster, application, worker, process, cause)
 
 
@@ -37,7 +38,8 @@ def record_late_exit(cluster: ClusterState, worker: Worker, process: ProcessRepo
         return
     for ended in application.ended_executors:
         if ended.id == process.ref.number and ended.worker_id == worker.id and ended.message == finish_reason(application.id):
-            _store(cluster, application, worker, process, _proven_cause(process))
+            memory = _executor_memory(_only_profile(application), ended.cores)
+            _store(cluster, application, worker, process, _proven_cause(process, memory))
 
 
 def of_driver(driver: Driver, applications: Sequence[Application]) -> str:
@@ -47,8 +49,31 @@ def of_driver(driver: Driver, applications: Sequence[Application]) -> str:
     return applications[-1].executor_failure
 
 
-def _proven_cause(process: ProcessReport) -> str:
-    return diagnosis.proven_exit_cause(exit_status(process.exit_code), process.message, bool(process.over_limit))
+def heaps_mb(driver: Driver, applications: Sequence[Application]) -> dict[str, int]:
+    """Return the configured heap sizes of the "driver" and of an "executor" of its last application. An unknown size is omitted."""
+    heaps = {}
+    if driver.description.kind != "command":
+        heaps["driver"] = driver.description.heap_mb or driver.description.memory_mb
+    profile = _only_profile(applications[-1]) if applications else None
+    if profile:
+        heaps["executor"] = profile.heap_mb or profile.memory_mb
+    return heaps
+
+
+def _only_profile(application: Application) -> ResourceProfile | None:
+    """Return the resource profile of all executors, or None if the application has several profiles."""
+    return None if len(application.profiles) > 1 else application.description.profile
+
+
+def _executor_memory(profile: ResourceProfile | None, cores: int) -> diagnosis.ExecutorMemory:
+    if profile is None:
+        return diagnosis.ExecutorMemory()
+    heap_mb = profile.heap_mb or profile.memory_mb
+    return diagnosis.ExecutorMemory(heap_mb, memory_limits.executor_mb(profile, cores) - heap_mb)
+
+
+def _proven_cause(process: ProcessReport, memory: diagnosis.ExecutorMemory) -> str:
+    return diagnosis.proven_exit_cause(exit_status(process.exit_code), process.message, bool(process.over_limit), memory)
 
 
 def _store(cluster: ClusterState, application: Application, worker: Worker, process: ProcessReport, cause: str) -> None:

@@ -286,7 +286,11 @@ class MasterPages:
             values |= {
                 "options": job_options.chosen(driver.description) | {"retried": driver.retried or 0, "may_retry": driver.may_retry},
                 "stderr": stderr,
-                "diagnosis": diagnosis.combine(executor_failures.of_driver(driver, applications), stderr.cause if stderr else ""),
+                "diagnosis": diagnosis.combine(
+                    executor_failures.of_driver(driver, applications),
+                    stderr.cause if stderr else "",
+                    executor_failures.heaps_mb(driver, applications),
+                ),
                 "properties": (driver.settings or redact_settings(driver.description.properties)) if _may_change(request) else (),
                 "applications": (
                     yield from ui_views.ClusterView(cluster=cluster).application_row_steps(ui_views.Page(started), Budget())

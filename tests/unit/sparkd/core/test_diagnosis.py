@@ -12,10 +12,10 @@ from http_fakes import FakeMaster, serving
 
 from sparkd.commands.progress import EXECUTOR_POLL_S, Progress
 from sparkd.core import events
-from sparkd.core.diagnosis import StderrScanner
+from sparkd.core.diagnosis import HOST_OOM, StderrScanner
 from sparkd.core.entities import ENDED_EXECUTORS, Driver
 from sparkd.core.measurements import heap_warning
-from sparkd.core.values import DriverDescription, ProcessRef, Usage
+from sparkd.core.values import DriverDescription, ProcessRef, ResourceProfile, Usage
 from sparkd.http import views
 from sparkd.http.log_relay import Tail
 from sparkd.util.stderr_excerpt import excerpt
@@ -29,12 +29,12 @@ BARRIER = ": [SPARK-24942]: Barrier execution mode does not support dynamic reso
 class Job(CoreHarness):
     """A cluster with one driver and its application."""
 
-    def __init__(self) -> None:
+    def __init__(self, **description: Any) -> None:
         super().__init__()
         self.worker = self.add_worker()
         self.driver_id = self.submit()
         self.sync()
-        self.app_id = self.register_app(an_app(driver_id=self.driver_id))
+        self.app_id = self.register_app(replace(an_app(driver_id=self.driver_id), **description))
         self.sync()
 
     def exit_executor(self, number: int, code: int, **fields: Any) -> None:
@@ -63,6 +63,31 @@ def test_an_exit_names_the_option(code: int, fields: dict[str, Any], option: str
     job.exit_executor(0, code, **fields)
     assert option in job.failure()
     assert ("possibly" in job.failure()) == possibly
+
+
+@pytest.mark.parametrize("is_late", [False, True])
+@pytest.mark.parametrize(
+    ("code", "fields", "size"),
+    [(52, {}, "heap was 700 MiB"), (-9, {"message": HOST_OOM}, "heap was 700 MiB"), (-9, {"over_limit": True}, "500 MiB outside")],
+)
+def test_an_exit_names_the_current_size(code: int, fields: dict[str, Any], size: str, is_late: bool) -> None:
+    job = Job(profile=ResourceProfile(cores=1, memory_mb=1200, heap_mb=700))
+    if is_late:
+        job.handle(events.UnregisterApplication(job.app_id))
+    job.exit_executor(0, code, **fields)
+    assert size in job.failure()
+
+
+@pytest.mark.parametrize(("executor", "size"), [("0", "700 MiB"), ("driver", "900 MiB")])
+def test_a_task_without_heap_names_the_current_size(executor: str, size: str) -> None:
+    job = Job(profile=ResourceProfile(cores=1, memory_mb=700))
+    driver = job.driver(job.driver_id)
+    driver.description = replace(driver.description, kind="python", heap_mb=900)
+    lines: list[str] = []
+    progress = Progress(Mock(), job.driver_id, lines.append)
+    progress.scan_stderr(1, (TASK.replace("executor 0", f"executor {executor}") + HEAP).encode())
+    progress.show_causes({**views.driver(job.cluster, job.driver_id), "state": "FAILED"})
+    assert size in lines[-1]
 
 
 def test_other_exits_are_no_evidence() -> None:
