@@ -67,8 +67,6 @@ class Lab:
             "ansible_ssh_common_args": f"-o UserKnownHostsFile={self._lab_dir}/known_hosts",
             # This machine cannot resolve the hosts' names, so client bundles must have addresses.
             "cluster_address": "{{ ansible_host | default(inventory_hostname) }}",
-            # All hosts would build their archives at once on this machine's CPUs, which takes minutes.
-            "spark_class_archive": False,
         }
         self._variables_file.write_text(json.dumps(container_variables | self.scenario.variables, indent=2))
 
