@@ -8,14 +8,17 @@ from __future__ import annotations
 import os
 import shutil
 import sys
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterator, Mapping
 from pathlib import Path
 
+import deployed_worker
 import pytest
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 from ensemble import Ensemble, find_jars
+
+from sparkd.up import LocalCluster
 
 #: The number of lines to show from each log, and the maximum line length.
 LOG_LINES, LINE_LENGTH = 25, 300
@@ -30,6 +33,22 @@ def brief_jvms(temporary_directory: Path) -> Iterator[None]:
     """Apply BRIEF_JVMS to every JVM that a test starts, directly or indirectly, and keep its files out of /tmp."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("JAVA_TOOL_OPTIONS", f"{BRIEF_JVMS} -XX:-UsePerfData -Djava.io.tmpdir={temporary_directory}", prepend=" ")
+        yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def deployed_workers() -> Iterator[None]:
+    """Give each worker of a LocalCluster the environment of a deployed worker."""
+    write_conf = LocalCluster._conf
+
+    def write_deployed_conf(cluster: LocalCluster, name: str, properties: Mapping[str, str]) -> dict[str, str]:
+        environ = write_conf(cluster, name, properties)
+        if name.startswith("worker-"):
+            deployed_worker.configure(cluster.directory / name, environ)
+        return environ
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(LocalCluster, "_conf", write_deployed_conf)
         yield
 
 

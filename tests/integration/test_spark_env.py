@@ -19,6 +19,9 @@ from preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_packages import launcher
 from sparkd.config import loader, sources
+from sparkd.config.child_env import inherited
+from sparkd.localcluster.process import MARK
+from sparkd.up import LocalCluster
 
 ROOT = Path(__file__).resolve().parents[2]
 AWKWARD = """a b'c"d$HOME`id`\\e#;&é"""
@@ -178,6 +181,29 @@ def environment(rendered: Path, case: str, **given: str) -> dict[str, str]:
 def options(env: dict[str, str]) -> dict[str, str]:
     """Return the Java options, split as Spark's launcher does: like a shell, see CommandBuilderUtils.parseOptionString."""
     return dict(word.removeprefix("-D").split("=", 1) for word in shlex.split(env["SPARK_DAEMON_JAVA_OPTS"]))
+
+
+def test_jobs_inherit_the_same_variables_from_loopback_and_deployed_workers(rendered: Path, tmp_path: Path) -> None:
+    """If this test fails, add the new variable to tests/deployed_worker.py, or to `unused_by_jobs`."""
+    unused_by_jobs = {"SCALA_HOME", "SPARK_DAEMON_MEMORY", "SPARK_MASTER_HOST", "SPARK_MASTER_PORT", "SPARK_MASTER_WEBUI_PORT"}
+    unused_by_jobs |= {"SPARK_WORKER_DIR", "SPARK_WORKER_PORT", "SPARK_WORKER_WEBUI_PORT"}
+    unit = (ROOT / "templates/systemd/spark-worker.sparkd.service.j2").read_text()
+    settings = " ".join(re.findall(r"^Environment=(.*(?:\n .*)*)", unit, re.MULTILINE))
+    unit_variables = dict.fromkeys(re.findall(r"\b([A-Z][A-Z0-9_]+)(?:':|=)", settings), "unused")
+    deployed = inherited(environment(rendered, "sparkd", SPARK_ENV_LOADED="1", **unit_variables))
+
+    for name in ("bin/java", "jars/spark-core_2.13-4.3.0.jar"):
+        (tmp_path / name).parent.mkdir()
+        (tmp_path / name).touch(0o755)
+    environ = {"PATH": f"{tmp_path}/bin:{os.environ['PATH']}", "SPARK_HOME": str(tmp_path)}
+    cluster = LocalCluster(tmp_path / "cluster", masters=1, workers=1, recovery="none", environ=environ)
+    cluster._create_children()
+    loopback = inherited(sources.gather("worker", [], cluster.child("worker-1")._environ).environ)
+
+    assert loopback.keys() - {MARK} == deployed.keys() - unused_by_jobs
+    assert loopback["SPARK_SCALA_VERSION"] == deployed["SPARK_SCALA_VERSION"]
+    java_opts = json.loads((rendered / "sparkd.json").read_text())["/etc/spark/java-opts"]["content"]
+    assert Path(loopback["SPARK_CONF_DIR"], "java-opts").read_text() == java_opts
 
 
 def test_zookeeper(rendered: Path) -> None:

@@ -10,6 +10,7 @@ import time
 from pathlib import Path
 from types import TracebackType
 
+import deployed_worker
 import interop_auth
 
 START_S = 90.0  # a JVM on a loaded host of two cores
@@ -94,14 +95,13 @@ class ApacheWorker:
         self.directory, self.log = directory, directory / "worker.log"
         directory.mkdir(parents=True)
         (directory / "spark-defaults.conf").write_text(interop_auth.defaults(home))
-        (scala,) = {jar.name.removeprefix("spark-core_").partition("-")[0] for jar in home.glob("jars/spark-core_*.jar")}
         env = {name: value for name, value in os.environ.items() if not name.startswith("SPARK_")} | {
             "SPARK_HOME": str(home),
-            "SPARK_SCALA_VERSION": scala,  # Otherwise Spark treats SPARK_HOME as a source tree and executors fail.
             "SPARK_LOCAL_IP": "127.0.0.1",
             "SPARK_CONF_DIR": str(directory),
             "SPARK_DAEMON_MEMORY": "256m",
         }
+        deployed_worker.configure(directory, env)
         command = [str(home / "bin" / "spark-class"), "org.apache.spark.deploy.worker.Worker", "--host", "127.0.0.1", "--webui-port", "0"]
         command += ["--cores", str(cores), "--memory", memory, "--work-dir", str(directory / "work"), masters]
         with self.log.open("wb") as log:

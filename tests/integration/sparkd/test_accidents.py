@@ -116,7 +116,8 @@ def test_a_pandas_job_with_more_overhead_leaves_no_temporary_files(tmp_path):
     job = {"kind": "python", "resource": str(program), "arguments": [str(tmp_path / "found")], "properties": properties}
     environ = {**os.environ, "SPARK_HOME": str(home_of("4.3"))}
     with LocalCluster(tmp_path / "up", cores=2, environ=environ, **SMALL) as cluster:
-        (cluster.directory / "worker-1/conf/spark-env.sh").write_text(f"SPARK_DAEMON_JAVA_OPTS=-Djava.io.tmpdir={shared}")
+        with (cluster.directory / "worker-1/conf/spark-env.sh").open("a") as script:
+            script.write(f"SPARK_DAEMON_JAVA_OPTS=-Djava.io.tmpdir={shared}")
         cluster.kill("worker-1")
         assert wait_until_ended(client := cluster.client(), client.submit(job, "job"), print)["exit_code"] == 137
         driver, driver_jvm, executor, executor_jvm = json.loads((tmp_path / "found").read_text())

@@ -34,7 +34,7 @@ def setting(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     auth = auth_properties(SparkAuth(SECRET, "gcm")) if ca else {}
     tls = TlsFiles(ca.file, ca.issue("daemon")) if ca else None
     shape = {"masters": 2, "workers": 1, "cores": 8, "memory_mb": 8192, "recovery": "filesystem", "tokens": True}
-    daemons = {**os.environ, "SPARK_HOME": str(home), "PYSPARK_PYTHON": sys.executable}
+    daemons = {**os.environ, "SPARK_HOME": str(home)}
     with LocalCluster(directory / "cluster", environ=daemons, web_tls=tls, properties=auth, **shape) as cluster:
         token = directory / "token"
         token.touch(0o600)

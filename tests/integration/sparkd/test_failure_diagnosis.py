@@ -24,7 +24,7 @@ def sparkd(cluster, command, *options):
 def test_follow_and_status_name_a_lack_of_heap(tmp_path):
     program = tmp_path / "main.py"
     program.write_text(PROGRAM)
-    environ = {**os.environ, "SPARK_HOME": str(home_of("4.3")), "PYSPARK_PYTHON": sys.executable}
+    environ = {**os.environ, "SPARK_HOME": str(home_of("4.3"))}
     options = ["--follow", f"--py={program}", "--executor-memory=512m", "--total-executor-cores=1", "--conf=spark.task.maxFailures=1"]
     with LocalCluster(tmp_path / "cluster", environ=environ, masters=1, workers=1, recovery="filesystem") as cluster:
         followed = sparkd(cluster, "submit", *options)

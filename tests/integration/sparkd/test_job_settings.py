@@ -41,7 +41,7 @@ print(spark.sparkContext.parallelize([20], 1).map(helper.double).collect())
 
 
 def local_cluster(directory, line):
-    environ = {**os.environ, "SPARK_HOME": str(home_of(line)), "PYSPARK_PYTHON": sys.executable, "TZ": "UTC"}
+    environ = {**os.environ, "SPARK_HOME": str(home_of(line)), "TZ": "UTC"}
     return LocalCluster(directory / "cluster", environ=environ, masters=1, workers=1, recovery="filesystem")
 
 

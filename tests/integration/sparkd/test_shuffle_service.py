@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 
 import pytest
+from deployed_worker import scratch_dir
 from interop_auth import LocalCluster
 from polling import until
 from pyspark_apps import Application, spark_home
@@ -23,9 +24,9 @@ DYNAMIC = {
 }
 
 
-def blocks(work: Path) -> set[str]:
+def blocks(scratch: Path) -> set[str]:
     """Return the kinds of files that executors left: data, index, or the first word of the name."""
-    names = [path.name for path in work.glob("*/executor-*/blockmgr-*/*/*")]
+    names = [path.name for path in scratch.glob("executor-*/blockmgr-*/*/*")]
     return {name.rpartition(".")[2] if "." in name else name.partition("_")[0] for name in names}
 
 
@@ -38,14 +39,14 @@ def test_a_worker_runs_the_shuffle_service_and_keeps_only_shuffle_files(tmp_path
         tmp_path / "cluster", masters=1, workers=1, cores=2, memory_mb=2200, recovery="filesystem", properties=service, environ=environ
     ) as cluster:
         cluster.wait_alive(workers=1)
-        work = next(cluster.directory.glob("worker-1/work*"))
+        scratch = scratch_dir(cluster.directory / "worker-1")
         application = Application(home, tmp_path / "application", cluster.master_url, DYNAMIC | service)
         try:
             application.wait(MARGIN_S)
             first = application.do("map_side", timeout_s=MARGIN_S)
             assert application.do("on_disk", timeout_s=MARGIN_S) == 10_000
-            assert "rdd" in blocks(work)
-            until(lambda: blocks(work) == {"data", "index"}, MARGIN_S, lambda: f"{blocks(work)}\n{application.output()}")
+            assert "rdd" in blocks(scratch)
+            until(lambda: blocks(scratch) == {"data", "index"}, MARGIN_S, lambda: f"{blocks(scratch)}\n{application.output()}")
             assert application.do("reduce_side", timeout_s=MARGIN_S) == first  # from the service: no map task runs again
             assert application.stop() == 0
         finally:

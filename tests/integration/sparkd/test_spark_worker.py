@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pyspark_apps
 import pytest
+from deployed_worker import scratch_dir
 from interop_auth import LocalCluster
 from polling import is_running, until
 from pyspark_apps import Application
@@ -20,6 +21,7 @@ from spark_programs import LINES, page, python_home
 from sparkd.config.files import argument_file
 from sparkd.processes.control_dir import where
 from sparkd.processes.launching import java
+from sparkd.processes.scratch import directories
 from sparkd.rpc.spark.messages import Command
 from sparkd.up import Shape
 
@@ -125,8 +127,8 @@ def test_executors_survive_their_worker_and_exit_with_their_shim(home: Path, clu
         shims = [started(cluster, app_id, number) for number in (0, 1)]
         assert len(before) >= 1 and all(is_running(each["pid"]) for each in shims)
         assert not any(b"s3cret" in Path(f"/proc/{each['pid']}/cmdline").read_bytes() for each in shims)
-        scratch = list((cluster.work_dir("worker-1") / app_id).glob("executor-*"))
-        assert len(scratch) == 1
+        scratch = directories(where(cluster.work_dir("worker-1")), app_id)
+        assert [path.parent for path in scratch if path.is_dir()] == [scratch_dir(cluster.directory / "worker-1")]
 
         # Kill the worker during a job. spark.task.maxFailures is 1, so any failed task would fail the job.
         job = application.begin("steady", 60, 0.2)

@@ -4,6 +4,7 @@ import os
 import shlex
 import subprocess
 
+import deployed_worker
 import pytest
 
 from sparkd.up import LocalCluster
@@ -27,6 +28,7 @@ class UnsharedCluster(LocalCluster):
 
     def _add(self, name, command, directory, environ, fenced=False):
         if name in self.disks:
+            deployed_worker.configure(directory, environ)  # The connector tests run without integration/conftest.py.
             hidden = [self.laptop, *(self.directory / other for other in self.disks if other != name)]
             mounts = [["--bind", self.disks[name], self.private], *(["-t", "tmpfs", "none", path] for path in hidden)]
             script = "".join(f"mount {shlex.join(map(str, words))} && " for words in mounts) + 'exec "$@"'
