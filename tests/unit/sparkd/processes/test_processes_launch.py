@@ -103,6 +103,33 @@ def test_a_python_driver_gets_properties_by_a_private_file() -> None:
     assert "spark.master=spark\\://h1\\:7077,h2\\:7077" in lines and "spark.driver.host=w1" in lines
 
 
+@pytest.mark.parametrize(
+    ("properties", "variables", "driver_python", "executor_python"),
+    [
+        ({}, {}, "host", "host"),
+        ({}, {"PYSPARK_PYTHON": "job"}, "job", "job"),
+        ({}, {"PYSPARK_DRIVER_PYTHON": "driver"}, "driver", "host"),
+        ({}, {"PYSPARK_PYTHON": "job", "PYSPARK_DRIVER_PYTHON": "driver"}, "driver", "job"),
+        ({"spark.pyspark.python": "job"}, {}, "job", "job"),
+        ({"spark.pyspark.python": ""}, {}, "host", "host"),
+        ({"spark.pyspark.python": "job"}, {"PYSPARK_PYTHON": "other", "PYSPARK_DRIVER_PYTHON": "other"}, "job", "job"),
+        ({"spark.pyspark.driver.python": "driver"}, {"PYSPARK_DRIVER_PYTHON": "other"}, "driver", "host"),
+        ({"spark.pyspark.driver.python": "driver", "spark.pyspark.python": "job"}, {}, "driver", "job"),
+    ],
+)
+def test_python_is_selected_as_in_sparks_python_runner(
+    properties: dict[str, str], variables: dict[str, str], driver_python: str, executor_python: str
+) -> None:
+    place = dataclasses.replace(PLACE, environment={"PYSPARK_PYTHON": "host"})
+    plan = launch.driver(REF, DriverDescription("python", properties=properties, environment=variables), place, "/d/job.py")
+    assert (plan.argv[0], plan.environment["PYSPARK_PYTHON"]) == (driver_python, executor_python)
+
+
+def test_executors_use_the_drivers_python_if_no_setting_selects_another() -> None:
+    description = DriverDescription("python", properties={"spark.pyspark.driver.python": "driver"})
+    assert launch.driver(REF, description, PLACE, "/d/job.py").environment["PYSPARK_PYTHON"] == "driver"
+
+
 def test_submitted_master_and_driver_host_override_the_defaults() -> None:
     place = dataclasses.replace(PLACE, masters="spark://h1:7077")
     properties = {"spark.master": "local[2]", "spark.driver.host": "10.0.0.9"}
