@@ -37,6 +37,8 @@ print(spark.sql("SELECT CAST(to_date(timestamp_seconds(1767222000)) AS STRING)")
 print(spark.conf.get("spark.sql.shuffle.partitions"), spark.conf.get("spark.cores.max"))
 print(sorted(os.path.basename(name) for name in spark.sparkContext.listFiles))
 print(spark.sparkContext.parallelize([20], 1).map(helper.double).collect())
+# This lookup needs the same PYTHONHASHSEED in the driver and the executors.
+print(spark.sparkContext.parallelize([("a", 1)], 1).partitionBy(2).lookup("a"))
 """
 
 
@@ -64,7 +66,7 @@ def test_pyspark_submit_args_adds_to_the_submission(tmp_path, line):
         done = sparkd(cluster, project, "submit", *options)
         (driver,) = Client(cluster.rest).drivers()
         status = sparkd(cluster, project, "status", driver["id"])
-    assert done.stdout.splitlines() == ["2026-01-01", "5 1", "['first.txt', 'second.txt']", "[40]"]
+    assert done.stdout.splitlines() == ["2026-01-01", "5 1", "['first.txt', 'second.txt']", "[40]", "[1]"]
     assert "used no executors" not in done.stderr
     assert done.stderr.count("--memory 700m") == 1
     assert "--memory 700m" in status.stdout
