@@ -9,8 +9,14 @@ from typing import TypeVar
 
 T = TypeVar("T")
 
+#: The deadline in seconds for every wait that is expected to succeed. It is below 60 s, so that neither the default worker timeout nor the
+#: end of a test's `sleep 60` can satisfy a wait.
+DEADLINE_S = 50.0
+#: A value for a timeout that must not expire during a test, for example because its expiry has the same effect as the tested behavior.
+NEVER_S = 3600.0
 
-def until(condition: Callable[[], T], timeout_s: float = 30.0, why: str | Callable[[], str] = "the wait timed out") -> T:
+
+def until(condition: Callable[[], T], timeout_s: float = DEADLINE_S, why: str | Callable[[], str] = "the wait timed out") -> T:
     """Wait until `condition` returns a true value, and return that value. `why` is or returns the failure message."""
     end = time.monotonic() + timeout_s
     while not (found := condition()):

@@ -11,6 +11,7 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
+from polling import DEADLINE_S
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts
 
@@ -97,7 +98,7 @@ def test_the_cache_lock_serializes_runs_and_removes_partial_files(tmp_path: Path
         other.start()
         time.sleep(0.3)
         order.append("first")
-    other.join(5)
+    other.join(DEADLINE_S)
     assert order == ["first", "second"]
     assert sorted(path.name for path in tmp_path.iterdir()) == [".spark.lock", "spark.tar"]
 

@@ -12,6 +12,7 @@ from pathlib import Path
 import missing_pidfd
 import pytest
 import waited
+from polling import DEADLINE_S
 
 from latchkeeper import record, rules, stop, zk
 from latchkeeper.config import Config
@@ -104,7 +105,7 @@ class Harness:
     def stop(self) -> str:
         """Stop the master, and verify that it has exited without being resumed."""
         result = stop.stop(self.config, self.process.pid)
-        self.code = self.process.wait(5)
+        self.code = self.process.wait(DEADLINE_S)
         assert not self.woken.exists()
         return result
 
@@ -141,7 +142,7 @@ def test_reused_pid_is_not_signaled_without_pidfd(harness: Harness, monkeypatch:
     earlier.start -= 1
     earlier.send(signal.SIGKILL)
     harness.process.terminate()
-    assert harness.process.wait(5) == -signal.SIGTERM
+    assert harness.process.wait(DEADLINE_S) == -signal.SIGTERM
 
 
 def test_a_slow_standby_is_queried_again(harness: Harness, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -17,6 +17,7 @@ from typing import Any
 import pytest
 import waited
 from latch_records import remember, start_of
+from polling import DEADLINE_S
 from project import ROOT
 
 from latchkeeper import record
@@ -118,7 +119,7 @@ def test_stop_skips_the_handover_while_zookeeper_is_down(tmp_path: Path, setting
             remember(settings, process.pid, start_of(process.pid))
         code, output, took = call(settings, tmp_path, "stop", "--pid", str(process.pid))
         assert (code, "stopped" in output) == (0, True)
-        assert process.wait(5) == -signal.SIGTERM, "SIGKILL would mean a handover without a standby"
+        assert process.wait(DEADLINE_S) == -signal.SIGTERM, "SIGKILL would mean a handover without a standby"
         assert took < 15
 
 
@@ -126,7 +127,7 @@ def test_stop_with_a_broken_configuration_still_stops(tmp_path: Path) -> None:
     with child(OBEYS) as process:
         code, output, _ = call("{", tmp_path, "stop", "--pid", str(process.pid))
         assert (code, "not JSON" in output) == (0, True)
-        assert process.wait(5) == -signal.SIGTERM
+        assert process.wait(DEADLINE_S) == -signal.SIGTERM
 
 
 def test_stop_gives_up_on_a_process_that_ignores_sigterm(tmp_path: Path, settings: dict[str, Any]) -> None:
@@ -142,7 +143,7 @@ def test_stop_signals_only_the_given_process(tmp_path: Path, settings: dict[str,
     with child(OBEYS) as other, child(OBEYS) as process:
         remember(settings, other.pid, start_of(other.pid))
         call(settings, tmp_path, "stop", "--pid", str(process.pid))
-        assert process.wait(5) == -signal.SIGTERM
+        assert process.wait(DEADLINE_S) == -signal.SIGTERM
         assert other.poll() is None
 
 

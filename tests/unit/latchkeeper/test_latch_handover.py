@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 from latch_records import remember, start_of
-from polling import until
+from polling import DEADLINE_S, until
 
 from latchkeeper import fence, stop, zk
 from latchkeeper.config import Config
@@ -58,7 +58,7 @@ def test_handover_pauses_the_leader_deletes_its_latch_and_kills_it_last(leader, 
     leader.election.delete = delete
     stop.stop(leader.config, leader.process.pid)
     assert steps == ["STANDBY", OWN, *([] if response_lost else ["RECOVERING", "ALIVE"])]
-    assert leader.process.wait(30) == -signal.SIGKILL
+    assert leader.process.wait(DEADLINE_S) == -signal.SIGKILL
 
 
 def test_fence_deletes_only_the_dead_leaders_latch_after_the_delay(leader, clock):

@@ -10,6 +10,7 @@ import pytest
 import waited
 from hypothesis import given
 from hypothesis import strategies as st
+from polling import DEADLINE_S
 from project import ROOT
 
 from probes import fourletter
@@ -38,7 +39,7 @@ def answering(respond: Callable[[socket.socket], None]) -> Iterator[int]:
         thread = threading.Thread(target=serve, daemon=True)
         thread.start()
         yield listener.getsockname()[1]
-    thread.join(5)
+    thread.join(DEADLINE_S)
 
 
 def responder(text: bytes) -> Callable[[socket.socket], None]:

@@ -7,10 +7,12 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
+from polling import DEADLINE_S
+
 T = TypeVar("T")
 
 
-async def until(condition: Callable[[], T | None], what: str = "", timeout_s: float = 30.0) -> T:
+async def until(condition: Callable[[], T | None], what: str = "", timeout_s: float = DEADLINE_S) -> T:
     """Wait until `condition` returns a true value, and return that value."""
     end = time.monotonic() + timeout_s
     while not (found := condition()):

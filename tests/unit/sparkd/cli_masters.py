@@ -9,6 +9,7 @@ from types import TracebackType
 from typing import Any, TypeVar
 
 from http_fakes import FakeMaster, master_settings
+from polling import DEADLINE_S
 
 from sparkd.client.rest import Address
 from sparkd.coordination.api import MasterAddress
@@ -31,7 +32,7 @@ class Masters:
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Run a coroutine on the masters' event loop and return its result."""
-        return asyncio.run_coroutine_threadsafe(work, self.loop).result(20)
+        return asyncio.run_coroutine_threadsafe(work, self.loop).result(DEADLINE_S)
 
     def __enter__(self) -> Masters:
         self._thread.start()
@@ -43,7 +44,7 @@ class Masters:
         for running in self.running:
             self.run(running.close())
         self.loop.call_soon_threadsafe(self.loop.stop)
-        self._thread.join(10)
+        self._thread.join(DEADLINE_S)
         # The runner cancels the remaining requests and closes the loop. Otherwise they would log errors during a later test.
         runner = asyncio.Runner(loop_factory=lambda: self.loop)
         runner.get_loop()

@@ -9,6 +9,7 @@ from fake_launcher import serving
 from gateway_harness import GatewayHarness
 from master_harness import ATTEMPT_S
 from peer_harness import peer_cluster
+from polling import NEVER_S
 
 from sparkd import audit
 from sparkd.http.ui import rendering
@@ -54,3 +55,11 @@ def launcher():
     """A launcher that needs neither systemd nor root. See fake_launcher.py."""
     with serving() as served:
         yield served
+
+
+@pytest.fixture(autouse=True)
+def no_idle_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep idle connections open, so that a timeout cannot satisfy a test that waits for a server to close a connection."""
+    monkeypatch.setattr("sparkd.http.server.IDLE_S", NEVER_S)
+    monkeypatch.setattr("sparkd.rpc.spark.env.FIRST_FRAME_S", NEVER_S)
+    monkeypatch.setattr("sparkd.rpc.spark.env.HANDSHAKE_S", NEVER_S)

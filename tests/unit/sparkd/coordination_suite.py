@@ -13,6 +13,7 @@ from typing import Any, Self
 import pytest
 import waited
 from async_polling import until
+from polling import DEADLINE_S
 
 from sparkd.coordination.api import (
     RECORD_LIMIT,
@@ -29,7 +30,6 @@ from sparkd.core.effects import Write
 from sparkd.core.values import Epoch, Record
 from sparkd.util.clock import boot_s
 
-TIMEOUT_S = 30.0
 #: Time limit for `close` in seconds. The engine's own timeouts add up to 1.6 s, whereas stock kazoo would take 10 s.
 CLOSED_S = 8.0
 
@@ -216,7 +216,7 @@ async def test_prefetched_records_are_not_parsed_again(harness: EngineHarness) -
     b = await harness.standby("b", a)
     await a.store("r1", ("driver", "same", {"n": 1}), ("driver", "changed", {"n": 1}), ("driver", "gone", {"n": 1}))
     seen: dict[str, Record] = {}
-    async with asyncio.timeout(TIMEOUT_S):  # The standby's server may lag slightly.
+    async with asyncio.timeout(DEADLINE_S):  # The standby's server may lag slightly.
         while len(seen) < 3:
             await asyncio.sleep(0.01)
             seen = {record.id: record.record for record in await b.engine.peek()}

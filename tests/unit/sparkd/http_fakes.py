@@ -12,6 +12,7 @@ from dataclasses import KW_ONLY, dataclass, field
 from typing import Any
 
 import aiohttp
+from polling import DEADLINE_S
 from yarl import URL
 
 from sparkd.coordination.api import MasterAddress, SetAside
@@ -259,7 +260,7 @@ async def serving(daemon: FakeMaster | FakeWorker, tls: ssl.SSLContext | None = 
     """Run the daemon's servers on loopback, and yield a client for them."""
     running = await (start_master(daemon) if isinstance(daemon, FakeMaster) else start_worker(daemon))
     try:
-        async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=20)) as session:
+        async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=DEADLINE_S)) as session:
             yield Client(running, session, tls)
     finally:
         await running.close()

@@ -12,6 +12,7 @@ from typing import Any, Self, TypeVar
 
 import async_polling
 from memory_engine import MemoryEngine, MemoryEnsemble
+from polling import DEADLINE_S
 
 from sparkd.core.states import MasterStatus
 from sparkd.core.values import DriverDescription, Epoch, Policy, ProcessRef, ProcessReport, WorkerInfo
@@ -80,7 +81,7 @@ class MasterHarness:
     async def in_use(self) -> AsyncIterator[Self]:
         """Limit a test to 30 s, and then stop everything that it started."""
         try:
-            async with asyncio.timeout(30):
+            async with asyncio.timeout(DEADLINE_S):
                 yield self
         finally:
             await self.leave()

@@ -11,6 +11,8 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
+from polling import DEADLINE_S
+
 from sparkd.rpc.control import ControlServer, serve
 from sparkd.rpc.spark import frames
 from sparkd.rpc.spark.env import Peer, SparkEnv
@@ -129,7 +131,7 @@ async def two_envs(
     env.me = Address("127.0.0.1", server.port)
     harness = EnvHarness(server, env, env._handler, app or Endpoint("AppClient"), client_auth or auth)  # type: ignore[arg-type]
     try:
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(DEADLINE_S):
             yield harness
     finally:
         await harness.other.close()

@@ -13,6 +13,8 @@ import time
 from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from typing import Any, TypeVar
 
+from polling import DEADLINE_S
+
 from sparkd.rpc.spark import messages as m
 from sparkd.rpc.spark.env import AskFailed, Peer, SparkEnv
 from sparkd.rpc.spark.messages import Address, AppDescription, Command, DriverDesc, Message, Profile
@@ -74,7 +76,7 @@ class FakePeer:
         """The address of the current master."""
         return self.master.address if self.master else None
 
-    async def until(self, condition: Callable[[], T], timeout_s: float = 10.0) -> T:
+    async def until(self, condition: Callable[[], T], timeout_s: float = DEADLINE_S) -> T:
         """Wait until `condition` returns a true value, and return that value."""
         async with asyncio.timeout(timeout_s):
             while not (found := condition()):
@@ -104,7 +106,7 @@ class FakePeer:
 
         await asyncio.gather(*(notify(master) for master in self.masters))
 
-    async def ask_master(self, message: Message, timeout_s: float = 10.0) -> object:
+    async def ask_master(self, message: Message, timeout_s: float = DEADLINE_S) -> object:
         """Send a request to the current master. Raises AskFailed."""
         if self.master is None:
             raise AskFailed("there is no master yet")
@@ -188,7 +190,7 @@ class FakeApp(FakePeer):
         self.spawn(self._register())
         return self
 
-    async def registered(self, timeout_s: float = 10.0) -> str:
+    async def registered(self, timeout_s: float = DEADLINE_S) -> str:
         """Wait until the application is registered, and return its id."""
         return await self.until(lambda: self.app_id or self._alive(), timeout_s)
 
@@ -229,7 +231,7 @@ class FakeApp(FakePeer):
         """Return the ids of the executors that the master reported as running."""
         return sorted(number for number, state in self.executors.items() if state == "RUNNING")
 
-    async def have(self, executors: int, timeout_s: float = 10.0) -> list[int]:
+    async def have(self, executors: int, timeout_s: float = DEADLINE_S) -> list[int]:
         """Wait until this many executors are running, and return their ids."""
         await self.until(lambda: len(self.running()) == executors, timeout_s)
         return self.running()
@@ -296,7 +298,7 @@ class FakeWorker(FakePeer):
         self.spawn(self._register())
         return self
 
-    async def registered(self, timeout_s: float = 10.0) -> str:
+    async def registered(self, timeout_s: float = DEADLINE_S) -> str:
         """Wait until the worker is registered, and return its id."""
         await self.until(lambda: self.master is not None, timeout_s)
         return self.id

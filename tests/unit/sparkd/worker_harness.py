@@ -8,10 +8,10 @@ import os
 import signal
 import sys
 from collections.abc import AsyncIterator
-from functools import partial
 from pathlib import Path
 
 import async_polling
+from polling import DEADLINE_S
 
 from sparkd.core.entities import JOB_OPTIONS
 from sparkd.core.values import DriverDescription, Epoch, ProcessRef, ProcessReport
@@ -24,7 +24,6 @@ from sparkd.worker import daemon as worker_module
 from sparkd.worker.daemon import Worker
 
 SECRET = b"a cluster secret for tests"
-TIMEOUT_S = 20.0  # Timeout for waits that normally take milliseconds. It allows for a heavily loaded machine.
 
 
 def settings(work_dir: Path, *ports: int, **other: object) -> WorkerSettings:
@@ -45,7 +44,7 @@ def ref(number: int = 1, owner: str = "driver-1") -> ProcessRef:
     return ProcessRef("driver", owner, number)
 
 
-until = partial(async_polling.until, timeout_s=TIMEOUT_S)
+until = async_polling.until
 
 
 class Master:
@@ -159,7 +158,7 @@ class Separate:
     async def end(self, number: signal.Signals) -> int:
         assert self.process is not None
         self.process.send_signal(number)
-        code = await asyncio.wait_for(self.process.wait(), TIMEOUT_S)
+        code = await asyncio.wait_for(self.process.wait(), DEADLINE_S)
         # A shim that was being forked when the worker was killed also holds the lock until it calls exec.
         await until(self._let_go, "the work directory is free")
         return code
@@ -173,7 +172,7 @@ class Separate:
 
 
 def main() -> None:
-    worker_module.FINAL_ACK_TIMEOUT_S = TIMEOUT_S / 2  # The scripted master always acknowledges, but can be slow.
+    worker_module.FINAL_ACK_TIMEOUT_S = DEADLINE_S / 2  # The scripted master always acknowledges, but can be slow.
     os.environ.pop("INVOCATION_ID", None)  # The worker must not query the systemd unit that runs the tests.
     sys.exit(asyncio.run(worker_module.run_worker(settings(Path(sys.argv[1]), int(sys.argv[2])))))
 

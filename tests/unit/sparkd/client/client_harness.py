@@ -11,6 +11,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from polling import DEADLINE_S
+
 from sparkd.client.proxy import Proxy, serve
 from sparkd.client.rest import (
     Address,
@@ -60,7 +62,7 @@ class ResponseDropper:
     def close(self) -> None:
         self.listener.shutdown(socket.SHUT_RDWR)
         self.listener.close()
-        self._thread.join(5)
+        self._thread.join(DEADLINE_S)
 
 
 KEY = bytes(range(32))
@@ -86,12 +88,12 @@ def proxy(
     work = serve(Proxy(masters, token or Token(key=KEY), patience_s, tls, **options), *address, ready, stop)
     thread = threading.Thread(target=loop.run_until_complete, args=(work,), daemon=True)
     thread.start()
-    asyncio.run_coroutine_threadsafe(ready.wait(), loop).result(10)
+    asyncio.run_coroutine_threadsafe(ready.wait(), loop).result(DEADLINE_S)
     try:
         yield address
     finally:
         loop.call_soon_threadsafe(stop.set)
-        thread.join(10)
+        thread.join(DEADLINE_S)
         loop.close()
 
 

@@ -17,6 +17,7 @@ import waited
 from cli_masters import Masters
 from client_harness import ResponseDropper, closed_port
 from http_fakes import WORKER, report
+from polling import DEADLINE_S
 
 from sparkd import cli
 from sparkd.client import rest as module
@@ -36,7 +37,7 @@ COMMAND = {"kind": "command", "argv": ["true"]}
 def test_the_leader_is_found_wherever_it_is(leader: int, known: bool) -> None:
     with Masters(3) as masters:
         masters.lead(leader, known)
-        driver = Client([closed_port(), *masters.addresses], patience_s=10).submit(COMMAND, "r1")
+        driver = Client([closed_port(), *masters.addresses], patience_s=DEADLINE_S).submit(COMMAND, "r1")
         assert driver.startswith("driver-")
         assert [len(daemon.submitted) for daemon in masters.daemons] == [int(index == leader) for index in range(3)]
 
@@ -44,7 +45,7 @@ def test_the_leader_is_found_wherever_it_is(leader: int, known: bool) -> None:
 def test_a_leader_that_is_not_in_the_list_is_followed() -> None:
     with Masters(2) as masters:
         masters.lead(1)
-        assert Client(masters.addresses[:1], patience_s=10).submit(COMMAND, "r1")
+        assert Client(masters.addresses[:1], patience_s=DEADLINE_S).submit(COMMAND, "r1")
         assert masters[1].submitted
 
 
@@ -125,7 +126,7 @@ def test_wrong_port_is_reported(reply: bytes) -> None:
         with pytest.raises(ClientError, match="this is not a master's REST port") as caught:
             Client([listener.getsockname(), closed_port()], patience_s=0.3).drivers()
         listener.shutdown(socket.SHUT_RDWR)
-    thread.join(5)
+    thread.join(DEADLINE_S)
     assert ": Connection refused" in str(caught.value)
 
 
@@ -145,8 +146,8 @@ def test_failed_write_is_retried_with_the_same_request_id() -> None:
         masters[0].durable = False
         timer = threading.Timer(0.4, setattr, (masters[0], "durable", True))
         timer.start()
-        driver = Client(masters.addresses, patience_s=20).submit(COMMAND, "the-same")
-        again = Client(masters.addresses, patience_s=20).submit(COMMAND, "the-same")
+        driver = Client(masters.addresses, patience_s=DEADLINE_S).submit(COMMAND, "the-same")
+        again = Client(masters.addresses, patience_s=DEADLINE_S).submit(COMMAND, "the-same")
         timer.join()
         assert driver == again
         assert {request_id for _, request_id in masters[0].submitted} == {"the-same"}
@@ -155,7 +156,7 @@ def test_failed_write_is_retried_with_the_same_request_id() -> None:
 def test_lost_response_is_retried_with_the_same_request_id() -> None:
     dropper = ResponseDropper(2)
     try:
-        assert Client([dropper.address], patience_s=20).submit(COMMAND, "r7") == "driver-1"
+        assert Client([dropper.address], patience_s=DEADLINE_S).submit(COMMAND, "r7") == "driver-1"
     finally:
         dropper.close()
     assert [body["request_id"] for body in dropper.seen] == ["r7"] * 3
@@ -164,12 +165,12 @@ def test_lost_response_is_retried_with_the_same_request_id() -> None:
 def test_unresponsive_master_is_skipped(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "FIRST_ANSWER_TIMEOUT_S", 0.3)
     with socket.create_server(("127.0.0.1", 0)) as silent, Masters(1) as masters:
-        assert Client([silent.getsockname()[:2], *masters.addresses], patience_s=20).submit(COMMAND, "r1")
+        assert Client([silent.getsockname()[:2], *masters.addresses], patience_s=DEADLINE_S).submit(COMMAND, "r1")
 
 
 def test_client_switches_to_the_new_leader() -> None:
     with Masters(2) as masters:
-        client = Client(masters.addresses, patience_s=20)
+        client = Client(masters.addresses, patience_s=DEADLINE_S)
         client.submit(COMMAND, "r1")
         masters.lead(1)
         client.submit(COMMAND, "r2")
@@ -178,7 +179,7 @@ def test_client_switches_to_the_new_leader() -> None:
 
 def test_rejected_request_is_not_retried() -> None:
     with Masters(1) as masters:
-        client = Client(masters.addresses, patience_s=20)
+        client = Client(masters.addresses, patience_s=DEADLINE_S)
         before = waited.clock()
         with pytest.raises(Refused, match=r"description\.argv: required when kind is command") as caught:
             client.submit({"kind": "command", "argv": []}, "r1")
@@ -200,7 +201,7 @@ def test_full_queue_fails_the_submission_without_a_retry(monkeypatch: pytest.Mon
     with Masters(2) as masters:
         monkeypatch.setattr(masters[0], "submit", reject)
         with pytest.raises(Refused) as caught:
-            Client(masters.addresses, patience_s=20).submit(COMMAND, "r1")
+            Client(masters.addresses, patience_s=DEADLINE_S).submit(COMMAND, "r1")
         assert (caught.value.status, str(caught.value), len(attempts)) == (429, message, 1)
         assert cli.run(["submit", "--masters", masters.text, "--", "true"]) == 1
         assert message in capsys.readouterr().err and len(attempts) == 2
@@ -225,13 +226,13 @@ def test_tokens() -> None:
     key = bytes(range(32))
     with Masters(1, open_to_all=False, token_key=key, allowed=()) as masters:
         with pytest.raises(Refused, match="--token-file or SPARKD_TOKEN_FILE") as caught:
-            Client(masters.addresses, patience_s=5).drivers()
+            Client(masters.addresses, patience_s=DEADLINE_S).drivers()
         assert caught.value.status == 401
-        assert Client(masters.addresses, Token(key=key), patience_s=5).drivers() == []
+        assert Client(masters.addresses, Token(key=key), patience_s=DEADLINE_S).drivers() == []
         with pytest.raises(Refused):
-            Client(masters.addresses, Token(key=bytes(32)), patience_s=5).drivers()
+            Client(masters.addresses, Token(key=bytes(32)), patience_s=DEADLINE_S).drivers()
         ready = Token(key=key).header()["Authorization"].removeprefix("Bearer ")
-        assert Client(masters.addresses, Token(ready=ready), patience_s=5).drivers() == []
+        assert Client(masters.addresses, Token(ready=ready), patience_s=DEADLINE_S).drivers() == []
 
 
 def test_signed_token_expires() -> None:
@@ -285,7 +286,7 @@ def test_a_driver_is_followed_through_a_failover() -> None:
     messages: list[str] = []
     with Masters(2) as masters:
         masters[0].handle(WorkerRegistered(WORKER))
-        client = Client(masters.addresses, patience_s=20)
+        client = Client(masters.addresses, patience_s=DEADLINE_S)
         driver = client.submit({**COMMAND, "memory_mb": 64}, "r1")
         pauses = 0
 

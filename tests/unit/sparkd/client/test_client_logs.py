@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from polling import DEADLINE_S
 
 from sparkd.client import logs
 from sparkd.client.logs import Chunk, Process, Reader
@@ -40,7 +41,7 @@ def follow(monkeypatch: pytest.MonkeyPatch, *script: Log, tail: int | None = Non
     monkeypatch.setattr(logs, "read", lambda _client, _process, _stream, offset, length=None: next(responses)(offset, length))
     output, warnings = bytearray(), []
     reader = Reader(
-        Client((), patience_s=20), Process("driver-1", 1), lambda _, data: output.extend(data), warnings.append, ["stdout"], tail
+        Client((), patience_s=DEADLINE_S), Process("driver-1", 1), lambda _, data: output.extend(data), warnings.append, ["stdout"], tail
     )
     reader.follow(sleep=lambda _: None, clock=itertools.count().__next__)
     return bytes(output), warnings, reader.problem

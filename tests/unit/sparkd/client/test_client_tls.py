@@ -13,6 +13,7 @@ import pytest
 from aiohttp import web
 from cli_masters import Masters
 from client_harness import create, proxy
+from polling import DEADLINE_S
 from secure_web import KEY, SecureWeb, basic
 
 from sparkd import cli
@@ -150,7 +151,7 @@ def test_a_route_changes_the_address_but_not_the_verified_name(secure: SecureWeb
     files = TlsFiles(secure.ca.file, secure.ca.issue("named", ["m1.invalid"]))
     with Masters(1, open_to_all=False, token_key=KEY, tls=files) as masters:
         environ["SPARKD_CONNECT_TO"] = f"m1.invalid:6066={masters.text}, m2.invalid={masters.text}"
-        client, wrong = (connect(name, environ, patience_s=10) for name in ("m1.invalid", "m2.invalid"))
+        client, wrong = (connect(name, environ, patience_s=DEADLINE_S) for name in ("m1.invalid", "m2.invalid"))
         assert client.submit(COMMAND, "r1")
         with pytest.raises(ClientError, match="mismatch"):
             wrong.drivers()

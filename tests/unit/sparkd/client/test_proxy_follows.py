@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from cli_masters import Masters
 from client_harness import CREATE, KEY, ResponseDropper, closed_port, create, proxy
+from polling import DEADLINE_S
 
 from sparkd import cli
 from sparkd.client.proxy import BODY_LIMIT, Proxy
@@ -134,4 +135,4 @@ def test_unlimited_retries_end_when_the_client_disconnects(monkeypatch: pytest.M
     with proxy([closed_port()], patience_s=float("inf")) as address:
         with pytest.raises(TimeoutError):
             request(address, "POST", "/v1/submissions/create", CREATE, timeout_s=0.5)
-        assert ended.wait(30)
+        assert ended.wait(DEADLINE_S)

@@ -14,7 +14,7 @@ import pytest
 from cli_jobs import COMMAND, Captured, Harness, WorkerWithLogs
 from cli_masters import Masters
 from http_fakes import WORKER, report
-from polling import until
+from polling import DEADLINE_S, until
 
 from sparkd import cli
 from sparkd.client import logs
@@ -61,13 +61,13 @@ def test_a_long_poll_ends_with_the_next_event(harness: Harness, monkeypatch: pyt
     pool = ThreadPoolExecutor()
     waiting = pool.submit(long_poll, driver_id)
     until(lambda: len(checks) > 2)
-    assert pool.submit(long_poll, driver_id).result(30).state == "RUNNING"  # The only slot is taken, so this request does not wait.
+    assert pool.submit(long_poll, driver_id).result(DEADLINE_S).state == "RUNNING"  # The only slot is taken, so this request does not wait.
     assert not waiting.done()
     events[event]()
     if event == "standby":
         assert isinstance(waiting.exception(30), ClientError)
     else:
-        assert (waiting.result(30).data, waiting.result().ended) == (b"out" if event == "stdout" else b"", event == "exit")
+        assert (waiting.result(DEADLINE_S).data, waiting.result().ended) == (b"out" if event == "stdout" else b"", event == "exit")
     pool.shutdown()
 
 

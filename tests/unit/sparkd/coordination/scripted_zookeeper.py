@@ -8,6 +8,8 @@ import struct
 import threading
 from collections.abc import Callable
 
+from polling import DEADLINE_S
+
 from sparkd.coordination.zookeeper import minimal_client
 
 SESSION = 0x1234
@@ -39,7 +41,7 @@ class Server:
         """Stop the thread. If it stayed in accept, it could take connections from the next socket that reuses the descriptor."""
         self.socket.shutdown(socket.SHUT_RDWR)
         self.socket.close()
-        self.thread.join(5)
+        self.thread.join(DEADLINE_S)
 
     def run(self) -> None:
         with contextlib.suppress(OSError, struct.error):

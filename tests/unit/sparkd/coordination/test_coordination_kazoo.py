@@ -14,6 +14,7 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionLoss, SessionExpiredError
 from kazoo.protocol.connection import ConnectionHandler
+from polling import DEADLINE_S
 
 from sparkd.coordination.zookeeper import client as bridge
 from sparkd.coordination.zookeeper.kazoo_patches import FORGET_S, MIN_CONNECT_TIMEOUT_S, Client, MultiRead
@@ -63,7 +64,7 @@ class Server:
     def close(self) -> None:
         self.listener.shutdown(socket.SHUT_RDWR)  # Wake the thread from accept before the descriptor is reused.
         self.listener.close()
-        self.thread.join(5)
+        self.thread.join(DEADLINE_S)
         for peer in self.held:
             peer.close()
 
@@ -125,7 +126,7 @@ def test_an_unresponsive_server_is_skipped_quickly_and_the_negotiated_timeout_is
     began = time.monotonic()
     try:
         theirs = stock.start_async()
-        assert client.start().wait(20)
+        assert client.start().wait(DEADLINE_S)
         assert time.monotonic() - began > 0.9, "the first timeout is one eighth of the session timeout"
         assert not theirs.is_set(), "stock kazoo waits 8 s for a connection and 4 s for a handshake"
         assert client.session_s == 4.0
@@ -142,11 +143,11 @@ def test_a_dropped_connection_continues_the_session_on_another_server() -> None:
     client = Client(",".join(server.endpoint for server in servers), 4.0)
     try:
         connected = client.start()
-        assert connected.wait(10)
+        assert connected.wait(DEADLINE_S)
         first = next(server for server in servers if server.endpoint == client.server)
         second = next(server for server in servers if server is not first)
         assert client.connection.drop()
-        end = time.monotonic() + 10
+        end = time.monotonic() + DEADLINE_S
         while not second.greeted:
             assert time.monotonic() < end
             time.sleep(0.01)
@@ -163,16 +164,16 @@ def test_an_out_of_order_response_drops_the_connection_but_keeps_the_session(spe
     """The server skips the response to the first of two requests, as it does when a session has moved to another server."""
     client = Client(speaking.endpoint, 4.0)
     try:
-        assert client.start().wait(10)
+        assert client.start().wait(DEADLINE_S)
         asked = [client.kazoo.get_async("/a"), client.kazoo.get_async("/b")]
-        end = time.monotonic() + 10
+        end = time.monotonic() + DEADLINE_S
         while len(client.kazoo._pending) < 2:
             assert time.monotonic() < end
             time.sleep(0.01)
         speaking.held[0].sendall(struct.pack("!iiqi", 16, 2, 1, 0))
         for one in asked:
             with pytest.raises(ConnectionLoss):
-                one.get(timeout=10)
+                one.get(timeout=DEADLINE_S)
         while speaking.greeted < 2:
             assert time.monotonic() < end
             time.sleep(0.01)
@@ -188,16 +189,16 @@ def test_a_request_rejected_as_expired_ends_the_session(speaking: Server) -> Non
     client = Client(speaking.endpoint, 40.0)
     states: list[str] = []
     try:
-        assert client.start().wait(10)
+        assert client.start().wait(DEADLINE_S)
         client.kazoo.add_listener(states.append)
         write = client.kazoo.set_async("/a", b"")
-        end = time.monotonic() + 10
+        end = time.monotonic() + DEADLINE_S
         while not client.kazoo._pending:
             assert time.monotonic() < end
             time.sleep(0.01)
         speaking.held[0].sendall(struct.pack("!iiqi", 16, 1, 1, SessionExpiredError.code))
         with pytest.raises(SessionExpiredError):
-            write.get(timeout=10)
+            write.get(timeout=DEADLINE_S)
         while len(states) < 2:
             assert time.monotonic() < end, states
             time.sleep(0.01)
@@ -214,10 +215,10 @@ def test_the_server_on_the_leaders_host_is_avoided_while_another_responds(monkey
     beside = servers[0].endpoint.replace("127.0.0.1", "localhost")
     client = Client(f"{beside},{servers[1].endpoint}", 4.0)
     try:
-        assert client.start().wait(10)
+        assert client.start().wait(DEADLINE_S)
         assert client.server == servers[0].endpoint
         assert client.connection.avoid("localhost")
-        end = time.monotonic() + 10
+        end = time.monotonic() + DEADLINE_S
         while not servers[1].greeted:
             assert time.monotonic() < end
             time.sleep(0.01)
@@ -261,7 +262,7 @@ def test_the_connect_timeout_grows_while_no_server_responds(silent: Server) -> N
     client = Client(silent.endpoint, 1.0)
     try:
         client.start()
-        end = time.monotonic() + 10
+        end = time.monotonic() + DEADLINE_S
         while client.connection.threads.wait_s <= MIN_CONNECT_TIMEOUT_S:
             assert time.monotonic() < end
             time.sleep(0.02)

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 
 import pytest
 import waited
+from polling import DEADLINE_S
 from scripted_zookeeper import SESSION, Server, answer, stat, usual
 
 from sparkd import fence
@@ -27,7 +28,7 @@ def serving(*servers: Server) -> Iterator[latch_record.LatchRecord]:
         server.close()
 
 
-def delete(record: latch_record.LatchRecord, limit_s: float = 3.0, secret: str = "") -> str:
+def delete(record: latch_record.LatchRecord, limit_s: float = DEADLINE_S, secret: str = "") -> str:
     """Run the fence's delete step and return its result."""
     return fence._delete(record, secret, time.monotonic() + limit_s)[0]
 
@@ -36,7 +37,7 @@ def test_the_fence_authenticates_checks_deletes_and_closes_in_order() -> None:
     server = Server(usual)
     with serving(server) as record:
         assert delete(record, secret="s") == "fenced"
-        end = time.monotonic() + 5
+        end = time.monotonic() + DEADLINE_S
         while minimal_client._CLOSE not in server.asked and time.monotonic() < end:
             time.sleep(0.005)
     assert server.asked == [minimal_client._AUTH, minimal_client._EXISTS, minimal_client._DELETE, minimal_client._CLOSE]

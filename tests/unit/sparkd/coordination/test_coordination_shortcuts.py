@@ -10,6 +10,7 @@ import time
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from polling import DEADLINE_S
 
 from sparkd.coordination import records
 from sparkd.coordination.zookeeper.kazoo_patches import _Handler
@@ -22,10 +23,10 @@ def test_select_reports_readable_and_writable_sockets() -> None:
     with one, other:
         handler = _Handler()
         assert handler.select([one], [], [], 0) == ([], [], [])
-        assert handler.select([], [one], [], 5) == ([], [one], [])
+        assert handler.select([], [one], [], DEADLINE_S) == ([], [one], [])
         other.send(b"x")
-        assert handler.select([one, other.fileno()], [], [], 5) == ([one], [], [])
-        assert handler.select([one], [one], [], 5) == ([one], [one], [])
+        assert handler.select([one, other.fileno()], [], [], DEADLINE_S) == ([one], [], [])
+        assert handler.select([one], [one], [], DEADLINE_S) == ([one], [one], [])
 
 
 def test_select_reports_a_socket_with_a_closed_peer_as_readable() -> None:
@@ -33,7 +34,7 @@ def test_select_reports_a_socket_with_a_closed_peer_as_readable() -> None:
     one, other = socket.socketpair()
     with one:
         other.close()
-        assert _Handler().select([one], [], [], 5)[0] == [one]
+        assert _Handler().select([one], [], [], DEADLINE_S)[0] == [one]
 
 
 def test_select_honours_the_timeout_and_rejects_closed_sockets() -> None:

@@ -17,6 +17,7 @@ import pytest
 from aiohttp import web
 from certificates import Authority
 from http_fakes import Client, FakeMaster, FakeWorker, serving
+from polling import DEADLINE_S
 from secure_web import PASSWORDS, SecureWeb, basic, bearer, user_line
 
 from sparkd.core.values import DriverDescription
@@ -207,7 +208,7 @@ async def test_tls_connection_over_the_limit_is_closed_without_the_clients_confi
 
     def check(port: int) -> None:
         def connect() -> socket.socket:
-            return secure.context().wrap_socket(socket.create_connection(("127.0.0.1", port), 20), server_hostname="127.0.0.1")
+            return secure.context().wrap_socket(socket.create_connection(("127.0.0.1", port), DEADLINE_S), server_hostname="127.0.0.1")
 
         with connect() as first:
             first.sendall(sent)
@@ -223,7 +224,7 @@ async def test_tls_connection_over_the_limit_is_closed_without_the_clients_confi
                 assert closed.recv(4096) == b""
                 # Read below the TLS layer, which reports the end of the stream while the TCP connection is still open.
                 with socket.fromfd(closed.fileno(), socket.AF_INET, socket.SOCK_STREAM) as raw:
-                    raw.settimeout(20)
+                    raw.settimeout(DEADLINE_S)
                     while raw.recv(4096):
                         pass
 

@@ -14,6 +14,7 @@ import pytest
 from cli_masters import Masters
 from http_fakes import WORKER, FakeMaster, serving
 from master_harness import until
+from polling import DEADLINE_S
 
 from sparkd.client import rest as sparkd_client
 from sparkd.core.cluster import Cluster
@@ -258,6 +259,6 @@ def test_the_client_lists_more_than_fits_into_one_response(monkeypatch: pytest.M
     monkeypatch.setattr(sparkd_client, "ANSWER_LIMIT", 2 << 20)
     with Masters(1) as masters:
         masters[0].core = master_with(6, DriverDescription("command", name="x" * 400_000, argv=("true",), memory_mb=1 << 20)).core
-        client = sparkd_client.Client(masters.addresses, patience_s=5)
+        client = sparkd_client.Client(masters.addresses, patience_s=DEADLINE_S)
         assert [row["id"] for row in client.drivers()] == list(masters[0].core.drivers)
         assert [row["state"] for row in client.drivers("RUNNING")] == ["RUNNING"]

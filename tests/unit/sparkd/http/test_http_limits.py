@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 from aiohttp import web
 from http_fakes import LOOPBACK, FakeMaster, FakeWorker, master_settings, serving
+from polling import DEADLINE_S
 
 from sparkd.config.loader import load_master, load_worker
 from sparkd.http import connections, server
@@ -228,7 +229,7 @@ async def test_unauthenticated_client_gets_few_responses_on_one_connection() -> 
             writer.write(GOOD.replace(b"GET", b"HEAD"))
             if b"Connection: close" in await reader.readuntil(b"\r\n\r\n"):
                 break
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(DEADLINE_S):
             assert await reader.read() == b""
         writer.close()
 
@@ -274,7 +275,7 @@ async def test_close_disconnects_idle_connections() -> None:
     reader, writer = await asyncio.open_connection("127.0.0.1", running.web_port)
     writer.write(GOOD)
     assert (await reader.readline()).startswith(b"HTTP/1.1 200")
-    async with asyncio.timeout(5):
+    async with asyncio.timeout(DEADLINE_S):
         await running.close()
         await reader.read()
     writer.close()

@@ -13,7 +13,9 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from async_polling import until
 from http_fakes import WORKER, FakeMaster, FakeWorker, master_settings, serving
+from polling import DEADLINE_S
 
 from sparkd.config.loader import load_master, load_worker
 from sparkd.config.metrics import read_sinks
@@ -167,7 +169,9 @@ async def test_graphite_over_tcp() -> None:
     port = server.sockets[0].getsockname()[1]
     sink = Sink("master", "g", "graphite", host="127.0.0.1", port=port, prefix="spark")
     await metrics_sinks._send(sink, GAUGES, 1_700_000_000, metrics_sinks.SerialThreadRunner())
-    assert await asyncio.wait_for(got.get(), 10) == (b"spark.application.my-job.1.cores 2 1700000000\nspark.master.workers 3 1700000000\n")
+    assert await asyncio.wait_for(got.get(), DEADLINE_S) == (
+        b"spark.application.my-job.1.cores 2 1700000000\nspark.master.workers 3 1700000000\n"
+    )
     server.close()
 
 
@@ -181,7 +185,7 @@ async def test_graphite_over_tcp() -> None:
 def test_datagrams(kind: str, expected: bytes) -> None:
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as taker:
         taker.bind(("127.0.0.1", 0))
-        taker.settimeout(10)
+        taker.settimeout(DEADLINE_S)
         sent(Sink("master", "s", kind, host="127.0.0.1", port=taker.getsockname()[1], udp=True))  # type: ignore[arg-type]
         assert taker.recv(2000) == expected
 
@@ -211,7 +215,7 @@ async def test_sink_failure_and_recovery_are_each_logged_once(tmp_path: Path, ca
         async with serving(daemon):
             await asyncio.sleep(0.2)
             place.mkdir()
-            async with asyncio.timeout(10):
+            async with asyncio.timeout(DEADLINE_S):
                 while "state=taken" not in caplog.text:
                     await asyncio.sleep(0.01)
     reported = [record.message for record in caplog.records if "metrics_sink" in record.message]
@@ -226,17 +230,18 @@ def test_hung_directory_blocks_only_one_thread(tmp_path: Path, monkeypatch: pyte
 
     def hang(*_: object) -> None:
         calls.append(1)
-        hanging.wait(10)
+        hanging.wait(DEADLINE_S)
 
     monkeypatch.setattr(metrics_sinks, "write_csv", hang)
     monkeypatch.setattr(metrics_sinks, "SEND_S", 0.01)
 
     async def test() -> None:
         task = asyncio.create_task(metrics_sinks.report(Sink("worker", "c", "csv", period_s=0.01, directory=tmp_path), lambda: GAUGES))
+        await until(lambda: calls)
         await asyncio.sleep(0.3)
         assert len(calls) == 1
         hanging.set()
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(DEADLINE_S):
             while "state=taken" not in caplog.text:
                 await asyncio.sleep(0.01)
         assert len(calls) > 1

@@ -12,6 +12,7 @@ from typing import Any
 import aiohttp
 import pytest
 from aiohttp import web
+from polling import DEADLINE_S
 from ui_harness import SPARK83, FakeMaster, FakeWorker, UiHarness, busy_cluster
 from ui_reading import ui_session
 
@@ -594,7 +595,7 @@ async def test_live_streams_are_limited_and_close_on_shutdown() -> None:
             while (await session.get(url)).status != 200:
                 harness.touch()
                 await asyncio.sleep(0.05)
-        async with asyncio.timeout(20):
+        async with asyncio.timeout(DEADLINE_S):
             await runner.cleanup()
         assert first.status == 200
 

@@ -8,6 +8,7 @@ import dataclasses
 import aiohttp
 import pytest
 from aiohttp import web
+from polling import DEADLINE_S
 from ui_harness import FakeMaster, FakeWorker, UiHarness, serve
 from ui_reading import ui_session
 
@@ -151,7 +152,7 @@ async def test_open_streams_do_not_block_requests_and_truncation_is_propagated()
         await runner.setup()
         await web.TCPSite(runner, "127.0.0.1", 0).start()
         url = f"{served.url}/proxy/{application(harness, '127.0.0.1:5000', f'http://127.0.0.1:{runner.addresses[0][1]}')}"
-        async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0)) as session, asyncio.timeout(20):
+        async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0)) as session, asyncio.timeout(DEADLINE_S):
             open_ = [await session.get(f"{url}/live") for _ in range(101)]
             async with session.get(f"{url}/broken") as answer:
                 assert await answer.content.readany() == b"begun"

@@ -10,6 +10,7 @@ from contextlib import asynccontextmanager
 
 import aiohttp
 import http_fakes
+from polling import DEADLINE_S
 from prometheus_client.parser import text_string_to_metric_families
 from ui_harness import FakeMaster, FakeWorker, Served, UiHarness, serve
 
@@ -21,7 +22,7 @@ async def ui_session(daemon: FakeMaster | FakeWorker) -> AsyncIterator[tuple[aio
     """Serve the fake daemon's web UI, and yield a client session and the server."""
     served = await serve(daemon)
     try:
-        async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=20)) as session:
+        async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=DEADLINE_S)) as session:
             yield session, served
     finally:
         await served.close()

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from polling import until
+from polling import DEADLINE_S, until
 
 from sparkd import cli, up
 from sparkd.localcluster import process as up_child
@@ -44,7 +44,7 @@ def test_a_killed_process_is_restarted_after_on_death(tmp_path: Path, mark: str)
     one.start()
     first = one.pid
     one.kill()
-    until(lambda: one.starts == 2, 10)
+    until(lambda: one.starts == 2)
     assert one.pid not in (0, first)
     assert deaths == [-signal.SIGKILL]
     assert "SIGKILL" in reported[0]
@@ -67,7 +67,7 @@ def test_a_stopped_process_is_not_restarted_automatically(tmp_path: Path, mark: 
     one.pause()
     assert up_child.all_stopped(one.pid)
     one.signal(signal.SIGCONT)
-    until(lambda: not up_child.all_stopped(one.pid), 10)
+    until(lambda: not up_child.all_stopped(one.pid))
     one.pause()
     assert one.stop()  # SIGTERM must also stop a suspended process.
 
@@ -75,16 +75,16 @@ def test_a_stopped_process_is_not_restarted_automatically(tmp_path: Path, mark: 
 def test_a_process_that_ignores_sigterm_is_killed(tmp_path: Path, mark: str) -> None:
     one, _ = child(tmp_path, mark, "trap '' TERM; echo ready; while :; do sleep 0.05; done")
     one.start()
-    until(lambda: "ready" in one.tail(), 10)
+    until(lambda: "ready" in one.tail())
     assert one.stop(0.2) is False
     assert not one.running
-    until(lambda: not list(up_child.marked(mark)), 10)
+    until(lambda: not list(up_child.marked(mark)))
 
 
 def test_a_misconfigured_process_is_not_started_again(tmp_path: Path, mark: str) -> None:
     one, reported = child(tmp_path, mark, "echo 'a.key = 1: no'; exit 2")
     one.start()
-    until(lambda: one.refused, 10)
+    until(lambda: one.refused)
     assert (one.starts, reported, one.tail()) == (1, [], "a.key = 1: no")
 
 
@@ -99,8 +99,8 @@ def test_sweep_kills_only_marked_processes(tmp_path: Path, mark: str) -> None:
     """A driver is found even after it has changed its session and working directory and lost its parent."""
     other = subprocess.Popen(["sleep", "60"], env={up_child.MARK: mark + "x"})
     script = "cd / && setsid sh -c 'sleep 60 & sleep 60' >/dev/null 2>&1 & echo done"
-    subprocess.run(["/bin/sh", "-c", script], env={"PATH": "/usr/bin:/bin", up_child.MARK: mark}, check=True, timeout=10)
-    until(lambda: len(list(up_child.marked(mark))) >= 3, 10)
+    subprocess.run(["/bin/sh", "-c", script], env={"PATH": "/usr/bin:/bin", up_child.MARK: mark}, check=True, timeout=DEADLINE_S)
+    until(lambda: len(list(up_child.marked(mark))) >= 3)
     assert up_child.sweep(mark) >= 3
     assert not list(up_child.marked(mark))
     assert other.poll() is None
@@ -117,9 +117,9 @@ def test_the_guard_kills_the_processes_of_a_killed_cluster(tmp_path: Path, mark:
     with subprocess.Popen([sys.executable, "-c", script], stdout=subprocess.PIPE) as cluster:
         assert cluster.stdout is not None
         assert cluster.stdout.readline() == b"started\n"
-        until(lambda: list(up_child.marked(mark)), 10)
+        until(lambda: list(up_child.marked(mark)))
         cluster.kill()
-    until(lambda: not list(up_child.marked(mark)), 10)
+    until(lambda: not list(up_child.marked(mark)))
 
 
 @pytest.mark.parametrize(
@@ -264,7 +264,7 @@ def test_the_pid_is_null_while_a_process_restarts(tmp_path: Path, monkeypatch: p
     master.start()
     try:
         master.kill()
-        until(lambda: len(reported) > 2, 10)
+        until(lambda: len(reported) > 2)
         assert (
             reported[0] and reported[1] is None and reported[2] not in (None, reported[0])
         )  # `kill 0` would signal the caller's process group.

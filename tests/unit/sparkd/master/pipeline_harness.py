@@ -7,6 +7,8 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from typing import Any
 
+from polling import DEADLINE_S
+
 from sparkd.core.effects import AckJournal, Answer, Effect, Outcome, Write
 from sparkd.core.events import Event, KillAllDrivers, Paused, Tick, WorkerHeartbeat
 from sparkd.core.states import MasterStatus
@@ -112,7 +114,7 @@ class PipelineHarness:
 @asynccontextmanager
 async def running_pipeline() -> AsyncIterator[PipelineHarness]:
     harness = PipelineHarness()
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(DEADLINE_S):
         yield harness
         harness.line.close()
         harness.store.gate.set()

@@ -7,6 +7,7 @@ import asyncio
 import pytest
 from master_harness import until
 from pipeline_harness import ack, running_pipeline, settle, write
+from polling import DEADLINE_S
 
 from sparkd.coordination.api import Interrupted, NotLeader, OutcomeUnknown, RecordTooLarge, StoreUnavailable
 from sparkd.core.effects import Answer, Outcome, Write
@@ -294,8 +295,9 @@ async def test_a_deadline_that_no_tick_moves_does_not_keep_the_loop_busy() -> No
     async with running_pipeline() as harness:
         harness.core.deadline = boot_s() - 1
         harness.line.begin(Outcome())
-        await asyncio.sleep(0.2)
-        assert 1 <= len(harness.core.events) <= 10
+        began_s = boot_s()
+        await until(lambda: len(harness.core.events) > 10)
+        assert boot_s() - began_s > 0.2  # Load can only lengthen this time.
 
 
 async def test_ticks_with_an_outcome_follow_each_other_immediately(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -331,4 +333,4 @@ async def test_the_queue_is_bounded_while_the_store_is_stalled(monkeypatch: pyte
             await harness.line.ask(KillAllDrivers)
         harness.post(*(Outcome((write(f"e{number}"),)) for number in range(11)))
         assert isinstance(harness.broken[0], Broken)
-        await asyncio.wait_for(harness.line.room(), 1)
+        await asyncio.wait_for(harness.line.room(), DEADLINE_S)

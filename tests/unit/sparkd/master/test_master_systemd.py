@@ -14,6 +14,7 @@ import pytest
 import worker_harness
 from master_harness import TRUE, alive, settings, until
 from memory_engine import MemoryEngine
+from polling import DEADLINE_S
 
 from sparkd.errors import NotDurable
 from sparkd.master.daemon import Master
@@ -25,7 +26,7 @@ from sparkd.util.systemd import Notifier
 def manager(tmp_path: Path) -> Iterator[socket.socket]:
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as listening:
         listening.bind(str(tmp_path / "notify"))
-        listening.settimeout(5)
+        listening.settimeout(DEADLINE_S)
         yield listening
 
 
@@ -45,7 +46,7 @@ def test_abstract_socket() -> None:
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as listening:
         name = f"sparkd-test-{os.getpid()}"
         listening.bind("\0" + name)
-        listening.settimeout(5)
+        listening.settimeout(DEADLINE_S)
         Notifier({"NOTIFY_SOCKET": "@" + name}).ready("x")
         assert listening.recv(1000).startswith(b"READY=1")
 
@@ -76,7 +77,7 @@ def test_the_event_loop_sends_watchdog_keep_alives(manager: socket.socket) -> No
         notifier.close()
         return answers
 
-    assert asyncio.run(asyncio.wait_for(run(), 10)) == 3
+    assert asyncio.run(asyncio.wait_for(run(), DEADLINE_S)) == 3
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from polling import DEADLINE_S
 from worker_harness import Master, settings, shell, until, working
 
 from sparkd.core.values import ProcessRef
@@ -108,6 +109,6 @@ async def test_the_worker_frees_space_unless_cleanup_is_off(enabled: bool, tmp_p
             await until(lambda: worker.figures()["cleaned_directories_total"])
         else:
             await until(lambda: not worker.running())
-            await asyncio.wait_for(worker._free_space(), 20)
+            await asyncio.wait_for(worker._free_space(), DEADLINE_S)
         assert (tmp_path / "driver-1/1/app.jar").exists() != enabled
     await master.stop()

@@ -16,6 +16,7 @@ from pathlib import Path
 
 import pytest
 from fake_launcher import JOBS_GID, imitate_cgroups, serving
+from polling import DEADLINE_S
 
 from sparkd.processes import launcher as real
 from sparkd.processes import launcher_client, orphan_scan, shim
@@ -29,7 +30,7 @@ DETACH = """(setsid sh -c 'trap "" TERM; echo $$ > pid.tmp; mv pid.tmp pid; exec
 
 
 async def until(condition):
-    async with asyncio.timeout(30):
+    async with asyncio.timeout(DEADLINE_S):
         while not condition():
             await asyncio.sleep(0.01)
 
@@ -47,7 +48,7 @@ async def started(tmp_path: Path, unit: Unit, script: str, **fields) -> Run:
 
 
 async def ended(run: Run):
-    async with asyncio.timeout(30):
+    async with asyncio.timeout(DEADLINE_S):
         return await run.find() or await run.wait()
 
 
@@ -94,7 +95,7 @@ def test_the_launcher_leaves_a_process_that_evades_its_signals_to_systemd(tmp_pa
     (survivor,) = (pid for pid, _ in shim.descendants() if int(shim.stat_fields(pid)[1]) == process.pid)
     try:
         link.socket.close()
-        assert process.wait(30) == 0
+        assert process.wait(DEADLINE_S) == 0
     finally:
         os.kill(survivor, signal.SIGKILL)
 
@@ -105,7 +106,7 @@ def test_a_command_that_is_suspended_before_its_exec_does_not_delay_the_client(t
         link.kill()
         while link.receive():
             pass
-    assert (process.wait(30), link.state["code"]) == (0, -signal.SIGKILL)
+    assert (process.wait(DEADLINE_S), link.state["code"]) == (0, -signal.SIGKILL)
 
 
 def test_a_command_that_exits_just_after_a_poll_is_not_a_host_error(tmp_path):
@@ -120,7 +121,7 @@ real, launcher.select.select, launcher.execute = launcher.select.select, late, l
     with link.socket:
         while link.receive():
             pass
-    assert (process.wait(30), link.state["code"]) == (0, 3)
+    assert (process.wait(DEADLINE_S), link.state["code"]) == (0, 3)
 
 
 def test_a_reused_pid_and_its_children_are_not_signalled(monkeypatch):
@@ -276,7 +277,7 @@ async def test_the_cpu_weight_is_restored_after_a_reload_of_systemd():
     script = "echo 100 > cpu.weight; until grep -qx 300 cpu.weight; do (true &); sleep 0.05; done"
     with serving(2) as launcher:
         command = launcher_client.run(Unit(launcher.socket, "", 3, 64), ["sh", "-c", script], PATH, launcher.cgroup("unit"))
-        assert await asyncio.wait_for(command, 30) == (0, b"")
+        assert await asyncio.wait_for(command, DEADLINE_S) == (0, b"")
 
 
 async def test_a_command_does_not_start_if_its_limit_cannot_be_set():

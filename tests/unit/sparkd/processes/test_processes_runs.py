@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from polling import DEADLINE_S
 
 from sparkd.processes import runs, shim
 from sparkd.processes.runs import NEVER, Run
@@ -24,7 +25,7 @@ def _soon(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def found(control: Path) -> Exit | None:
     async def look() -> Exit | None:
-        return await asyncio.wait_for(Run(control).find(), 10)
+        return await asyncio.wait_for(Run(control).find(), DEADLINE_S)
 
     return asyncio.run(look())
 
@@ -55,7 +56,7 @@ def test_find_waits_for_a_shim_that_has_just_taken_its_lock(tmp_path: Path, monk
         await asyncio.sleep(0.1)
         assert not looking.done()
         (tmp_path / "exit.json").write_text(json.dumps({"exit_code": 3}))
-        exit_ = await asyncio.wait_for(looking, 10)
+        exit_ = await asyncio.wait_for(looking, DEADLINE_S)
         assert exit_ is not None and (exit_.code, exit_.lost) == (3, "")
 
     asyncio.run(history())

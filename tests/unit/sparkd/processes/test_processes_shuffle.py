@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from polling import DEADLINE_S
 
 from sparkd.config.loader import load_worker
 from sparkd.localcluster.spec import free_ports
@@ -141,7 +142,7 @@ def test_service_is_started_if_absent_and_stops_with_the_worker(tmp_path: Path, 
         await second.resume()
         assert await shuffle_files.is_listening(free)
         os.kill(json.loads((tmp_path / "control/shuffle/1/started.json").read_text())["pid"], signal.SIGKILL)
-        async with asyncio.timeout(20):  # An adopted service must also be restarted, because running executors need it.
+        async with asyncio.timeout(DEADLINE_S):  # An adopted service must also be restarted, because running executors need it.
             while not (tmp_path / "control/shuffle/2/started.json").exists() or not await shuffle_files.is_listening(free):
                 await asyncio.sleep(0.05)
         await second.stop()

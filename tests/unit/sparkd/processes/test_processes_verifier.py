@@ -14,6 +14,7 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
+from polling import DEADLINE_S
 from worker_harness import until
 
 from sparkd.processes import verifier
@@ -41,7 +42,7 @@ def request(number: int, name: str = "endpoint-verifier", kind: int = 3, sender:
 
 async def answer(reader: asyncio.StreamReader) -> tuple[int, int, bytes]:
     """Read one response frame and return its type, request id and body."""
-    length, kind, number, size = struct.unpack(">qbqi", await asyncio.wait_for(reader.readexactly(21), 5))
+    length, kind, number, size = struct.unpack(">qbqi", await asyncio.wait_for(reader.readexactly(21), DEADLINE_S))
     assert length == 21 + size
     return kind, number, await reader.readexactly(size)
 
@@ -79,7 +80,7 @@ async def test_endpoint_confirms_a_worker_while_the_command_runs(tmp_path: Path)
         assert (kind, number) == (5, 8) and b"only endpoint-verifier" in text
         assert await answer(reader) == (4, 9, verifier.TRUE)
         run.terminate()
-        assert await asyncio.wait_for(reader.read(), 5) == b""
+        assert await asyncio.wait_for(reader.read(), DEADLINE_S) == b""
         writer.close()
 
 
@@ -91,7 +92,7 @@ async def test_a_killed_shim_breaks_the_connection(tmp_path: Path) -> None:
         assert run.started is not None
         os.kill(run.started.keeper_pid, signal.SIGKILL)
         with contextlib.suppress(ConnectionResetError):
-            assert await asyncio.wait_for(reader.read(), 5) == b""
+            assert await asyncio.wait_for(reader.read(), DEADLINE_S) == b""
         writer.close()
 
 
@@ -118,7 +119,7 @@ async def test_invalid_data_closes_only_the_offending_connection(tmp_path: Path)
             reader, writer = await asyncio.open_connection("127.0.0.1", port)
             writer.write(data)
             with contextlib.suppress(ConnectionResetError):
-                assert await asyncio.wait_for(reader.read(), 5) == b"", name
+                assert await asyncio.wait_for(reader.read(), DEADLINE_S) == b"", name
             writer.close()
         crowd = [await asyncio.open_connection("127.0.0.1", port) for _ in range(3 * verifier.PEERS)]
         late_reader, late = await asyncio.open_connection("127.0.0.1", port)
@@ -156,7 +157,7 @@ async def test_peer_that_does_not_read_is_disconnected(tmp_path: Path) -> None:
         with pytest.raises(ConnectionError):
             for _ in range(100_000):
                 writer.write(request(1) * 100)
-                await asyncio.wait_for(writer.drain(), 5)
+                await asyncio.wait_for(writer.drain(), DEADLINE_S)
         writer.close()
 
 

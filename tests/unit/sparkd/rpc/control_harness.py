@@ -7,6 +7,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any
 
+from polling import DEADLINE_S
+
 from sparkd.core.values import Epoch
 from sparkd.rpc import control
 from sparkd.rpc.control import Connection, ControlServer, serve
@@ -32,7 +34,7 @@ async def acking_server(handler: control.Handler | None = None, **options: Any) 
 
     server = await serve("127.0.0.1", 0, SECRET, handler or listen, **options)
     try:
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(DEADLINE_S):
             yield server, received
     finally:
         await server.close()

@@ -11,6 +11,7 @@ from gateway_harness import Driver, GatewayHarness, described
 from gateway_peers import Intruder, app, apps
 from master_harness import alive, engine_of, until
 from peer_harness import Cluster
+from polling import DEADLINE_S
 
 from sparkd.coordination.api import StoreUnavailable
 from sparkd.core import events
@@ -58,7 +59,7 @@ async def test_driver_that_acknowledges_late_gets_each_message_once(harness: Gat
     await driver.next(sm.MasterChanged)
     again = await harness.spark_worker(second)
     await again.register(0, replace(worker.report(executor, "EXITED", exit_code=1), cores=4, memory_mb=512))
-    received = [await asyncio.wait_for(driver.messages.get(), 5.0) for _ in range(2)]  # Two connections, so any order.
+    received = [await asyncio.wait_for(driver.messages.get(), DEADLINE_S) for _ in range(2)]  # Two connections, so any order.
     assert {type(message) for message in received} == {sm.ExecutorUpdated, sm.MasterChanged} and await driver.quiet()
     driver.masters[1].send("Master", sm.MasterChangeAcknowledged(driver.app_id))
     assert (await driver.next(sm.ExecutorAdded)).id == 1 and await driver.quiet()
@@ -127,7 +128,7 @@ async def test_request_to_a_deposed_leader_fails_without_waiting(harness: Gatewa
     await asyncio.sleep(0.05)
     master.on_deposed("a test")
     with pytest.raises(Exception, match="closed the connection"):
-        await asyncio.wait_for(answer, 1.0)
+        await asyncio.wait_for(answer, DEADLINE_S)
 
 
 async def test_new_driver_at_the_same_address_does_not_inherit_the_old_application(

@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 from apache_master_fakes import Master, Worker, masters, worker
 from counted_steps import steps
+from polling import DEADLINE_S
 from spark_peers import HOST, line_of
 
 from sparkd.processes import verifier
@@ -45,7 +46,7 @@ def test_owner_of_a_loopback_connection_is_identified(family: socket.AddressFami
         except OSError:
             assert family is socket.AF_INET6, "no loopback"
             return  # This host does not support IPv6.
-        select.select([shim.listener], [], [], 5)
+        select.select([shim.listener], [], [], DEADLINE_S)
         peer, _ = shim.listener.accept()
         assert verifier.user_of(peer) == os.getuid()
         peer.close()

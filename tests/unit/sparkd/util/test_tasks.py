@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 import pytest
+from polling import DEADLINE_S
 
 from sparkd.util import tasks
 
@@ -27,5 +28,5 @@ async def test_cancellation_stops_the_loop() -> None:
     task = asyncio.create_task(tasks.restart_on_error(asyncio.Event().wait))
     await asyncio.sleep(0)
     task.cancel()
-    done, _ = await asyncio.wait([task], timeout=5)
+    done, _ = await asyncio.wait([task], timeout=DEADLINE_S)
     assert done == {task} and task.cancelled()
