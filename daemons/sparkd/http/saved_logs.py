@@ -9,6 +9,7 @@ from pathlib import Path
 
 from ..core.entities import Driver
 from ..processes.logs import LogSlice
+from .steps import Budget, Steps
 
 #: Bytes that are kept of each stream, and the fraction of spark.sparkd.uploads.maxStoreSize that all copies may hold.
 TAIL_BYTES, STORE_SHARE = 64 * 1024, 1 / 4
@@ -32,7 +33,7 @@ def read(path: Path, stream: str, offset: int | None, length: int) -> LogSlice:
     raise ValueError(f"{path} has no {stream}")
 
 
-def in_use(drivers: Iterable[Driver], store_bytes: int) -> dict[str, int]:
+def in_use(drivers: Iterable[Driver], store_bytes: int, budget: Budget) -> Steps[dict[str, int]]:
     """Return the files to keep for these drivers, which come newest first. Above the limit, the largest user loses the oldest files."""
     used: Counter[str] = Counter()
     ranked, kept, left = [], {}, store_bytes * STORE_SHARE
@@ -41,7 +42,11 @@ def in_use(drivers: Iterable[Driver], store_bytes: int) -> dict[str, int]:
             if attempt.log_bytes:
                 used[driver.description.owner] += attempt.log_bytes
                 ranked.append((used[driver.description.owner], attempt.log, attempt.log_bytes))
+        if budget.spend(1 + 2 * len(driver.past)):
+            yield
     for _, digest, size in sorted(ranked):
         if (left := left - size) >= 0:
             kept[digest] = size
+        if budget.spend(1):
+            yield
     return kept

@@ -256,11 +256,13 @@ class Client:
 
 
 @asynccontextmanager
-async def serving(daemon: FakeMaster | FakeWorker, tls: ssl.SSLContext | None = None) -> AsyncIterator[Client]:
+async def serving(
+    daemon: FakeMaster | FakeWorker, tls: ssl.SSLContext | None = None, timeout_s: float = DEADLINE_S
+) -> AsyncIterator[Client]:
     """Run the daemon's servers on loopback, and yield a client for them."""
     running = await (start_master(daemon) if isinstance(daemon, FakeMaster) else start_worker(daemon))
     try:
-        async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=DEADLINE_S)) as session:
+        async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=timeout_s)) as session:
             yield Client(running, session, tls)
     finally:
         await running.close()

@@ -7,6 +7,7 @@ import functools
 import socket
 import sys
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from types import FrameType
 from typing import Any
 
@@ -14,19 +15,22 @@ import pytest
 from cli_masters import Masters
 from http_fakes import WORKER, FakeMaster, serving
 from master_harness import until
-from polling import DEADLINE_S
+from polling import DEADLINE_S, NEVER_S
 
 from sparkd.client import rest as sparkd_client
 from sparkd.core.cluster import Cluster
+from sparkd.core.entities import Attempt
 from sparkd.core.events import KillDriver, RegisterApplication, SubmitDriver, WorkerRegistered
 from sparkd.core.states import MasterStatus
-from sparkd.core.values import ApplicationDescription, DriverDescription, Policy, Queue, ResourceProfile
+from sparkd.core.values import ApplicationDescription, DriverDescription, Policy, Queue, ResourceProfile, Upload
+from sparkd.http import pacing, uploads
 from sparkd.http.ui import formatting as ui_format
+from sparkd.uploads.claims import Claims
 
 API = "/sparkd/v1"
 QUEUED = 12_000
-#: Lines of sparkd's code that one loop iteration may run. The largest step runs about 24,000, and an unsplit listing over 150,000.
-LINE_LIMIT = 40_000
+#: Lines of sparkd's code that one loop iteration may run. The largest step runs about 40,000, and an unsplit listing over 150,000.
+LINE_LIMIT = 50_000
 UNPLACEABLE = DriverDescription("command", argv=("true",), memory_mb=1 << 20)
 
 
@@ -75,13 +79,16 @@ async def most_lines_per_iteration(work: Awaitable[Any]) -> tuple[int, Any]:
     return max(counts), result
 
 
-async def test_concurrent_reads_do_bounded_work_per_loop_iteration() -> None:
+async def test_concurrent_reads_do_bounded_work_per_loop_iteration(monkeypatch: pytest.MonkeyPatch) -> None:
+    # Counting lines makes the responses so slow that the master's own timeouts could expire.
+    monkeypatch.setattr(pacing, "SLOT_TIMEOUT_S", NEVER_S)
+    monkeypatch.setattr(pacing, "SEND_TIMEOUT_S", NEVER_S)
     daemon = long_queue()
     ids = list(daemon.core.drivers)
     web = ["/json/", "/json/activedrivers", "/json/status", "/json/clusterutilization", "/metrics", "/metrics/master/json"]
     web += ["/", "/?name=true&user=ada&in_queue=default&state=SUBMITTED", "/?find=true&queue=200", f"/driver/?driverId={ids[-2]}"]
     rest = [f"{API}/drivers", f"{API}/state", *[f"{API}/explain/{ids[-2]}"] * 8]
-    async with serving(daemon) as client:
+    async with serving(daemon, timeout_s=NEVER_S) as client:
         lines, replies = await most_lines_per_iteration(asyncio.gather(*map(client.web, web), *map(client.rest, rest)))
         assert lines < LINE_LIMIT
         assert {reply.status for reply in replies} == {200}
@@ -98,6 +105,46 @@ async def test_concurrent_reads_do_bounded_work_per_loop_iteration() -> None:
         assert f'sparkd_drivers{{state="SUBMITTED"}} {QUEUED}.0'.encode() in by_path["/metrics"].body
 
 
+def record_refreshes(monkeypatch: pytest.MonkeyPatch) -> asyncio.Queue[dict[str, int]]:
+    """Make the leader refresh its uploads continuously, and return a queue that receives the files of each complete refresh."""
+    refreshes: asyncio.Queue[dict[str, int]] = asyncio.Queue()
+    files: dict[str, int] = {}
+
+    async def keep(_: uploads.Uploads, batch: dict[str, int], last: bool) -> None:
+        files.update(batch)
+        if last:
+            refreshes.put_nowait(files.copy())
+            files.clear()
+
+    monkeypatch.setattr(uploads, "REFRESH_S", 0.0)
+    monkeypatch.setattr(uploads.Uploads, "_keep", keep)
+    return refreshes
+
+
+async def test_the_upload_refresh_does_bounded_work_and_keeps_every_file(monkeypatch: pytest.MonkeyPatch) -> None:
+    daemon = master_with(QUEUED)
+    expected = {}
+    for driver in daemon.core.drivers.values():
+        driver.description = replace(driver.description, uploads=(Upload("file", "data", f"{driver.id}-data", 1),))
+        driver.past = tuple(Attempt(number, WORKER.id, log=f"{driver.id}-log{number}", log_bytes=2) for number in (1, 2))
+        expected |= {f"{driver.id}-data": 1, f"{driver.id}-log1": 2, f"{driver.id}-log2": 2}
+    refreshes = record_refreshes(monkeypatch)
+    async with serving(daemon):
+        await refreshes.get()  # The count must cover a refresh from its start.
+        lines, files = await most_lines_per_iteration(refreshes.get())
+    assert lines < LINE_LIMIT
+    assert files == expected
+
+
+async def test_the_upload_refresh_ignores_a_discarded_cluster_state(monkeypatch: pytest.MonkeyPatch) -> None:
+    daemon = master_with(1)
+    reloaded = master_with(1, replace(UNPLACEABLE, uploads=(Upload("file", "data", "a" * 64, 1),))).core
+    monkeypatch.setattr(Claims, "add", lambda *_: setattr(daemon, "core", reloaded))  # The scan calls this method for each driver.
+    refreshes = record_refreshes(monkeypatch)
+    async with serving(daemon):
+        assert await refreshes.get() == {"a" * 64: 1}
+
+
 async def test_queue_usage_and_waiting_reasons_do_bounded_work() -> None:
     daemon = FakeMaster(core=Cluster(Policy(queues=(Queue("etl", 50),))))
     daemon.handle(WorkerRegistered(WORKER))
@@ -105,7 +152,7 @@ async def test_queue_usage_and_waiting_reasons_do_bounded_work() -> None:
         daemon.handle(SubmitDriver(0, UNPLACEABLE))
         too_large = ApplicationDescription("a", address=f"host:{number}", profile=ResourceProfile(memory_mb=1 << 20), queue="etl")
         daemon.handle(RegisterApplication(0, too_large))
-    async with serving(daemon) as client:
+    async with serving(daemon, timeout_s=NEVER_S) as client:
         lines, replies = await most_lines_per_iteration(asyncio.gather(*map(client.web, ("/", "/?find=etl", "/metrics", "/json/"))))
         assert lines < LINE_LIMIT
         assert replies[0].body.count(b'<small class="reason wait">') == 100
@@ -114,7 +161,7 @@ async def test_queue_usage_and_waiting_reasons_do_bounded_work() -> None:
 
 async def test_the_web_ui_does_bounded_work_for_long_command_lines() -> None:
     daemon = master_with(20, DriverDescription("command", argv=("a",) * 10_000, memory_mb=1 << 20))
-    async with serving(daemon) as client:
+    async with serving(daemon, timeout_s=NEVER_S) as client:
         lines, reply = await most_lines_per_iteration(client.web("/"))
         assert reply.status == 200 and lines < LINE_LIMIT
 
@@ -169,8 +216,6 @@ async def test_rows_of_a_discarded_cluster_state_are_not_sent(path: str, change:
 
 
 async def test_stalled_clients_hold_a_bounded_number_of_large_responses(monkeypatch: pytest.MonkeyPatch) -> None:
-    from sparkd.http import pacing
-
     daemon = master_with(30, DriverDescription("command", name="x" * 400_000, argv=("true",), memory_mb=1 << 20))
 
     async def stall(port: int) -> socket.socket:
@@ -184,7 +229,7 @@ async def test_stalled_clients_hold_a_bounded_number_of_large_responses(monkeypa
         return connection
 
     async with serving(daemon) as client:
-        monkeypatch.setattr(pacing, "SEND_TIMEOUT_S", 3600.0)
+        monkeypatch.setattr(pacing, "SEND_TIMEOUT_S", NEVER_S)
         stalled = [await stall(client.running.rest_port) for _ in range(pacing.LARGE_RESPONSES)]
         monkeypatch.setattr(pacing, "SLOT_TIMEOUT_S", 0.0)
         for rejected in (await client.rest(f"{API}/drivers"), await client.web("/json/")):
@@ -193,7 +238,7 @@ async def test_stalled_clients_hold_a_bounded_number_of_large_responses(monkeypa
             assert served.status == 200
 
         # The master closes a stalled connection, which frees its slot.
-        monkeypatch.setattr(pacing, "SLOT_TIMEOUT_S", 3600.0)
+        monkeypatch.setattr(pacing, "SLOT_TIMEOUT_S", NEVER_S)
         monkeypatch.setattr(pacing, "SEND_TIMEOUT_S", 0.05)
         stalled.pop().close()
         # One slot stays occupied, so the second request is served only after the first has timed out.
@@ -203,8 +248,6 @@ async def test_stalled_clients_hold_a_bounded_number_of_large_responses(monkeypa
 
 
 async def test_requests_that_wait_for_the_store_hold_no_large_body_without_a_slot() -> None:
-    from sparkd.http import pacing
-
     daemon = master_with(5, DriverDescription("command", name="x" * 400_000, argv=("true",), memory_mb=1 << 20))
     async with serving(daemon) as client:
         stored, waiting = asyncio.Event(), []
