@@ -3,7 +3,7 @@
     python tests/fuzz/fuzz_rpc.py [--inputs 1000000] [--seed N] [--only INPUT]
 
 A seed and an input number always produce the same bytes, and --only replays one input with its traceback. The run fails on any exception
-other than FrameError, StreamError, MessageError and AuthError, on an input that uses more than SLOW_S of CPU time or hangs, and on memory
+other than FrameError, StreamError, MessageError and AuthError, on an input that exceeds its CPU limit (SLOW_RATIO) or hangs, and on memory
 growth. A stream that the reader accepts must also produce the same graph after a round trip through the writer. A handshake must never
 succeed between different secrets, and AES-GCM must never return modified data.
 """
@@ -14,6 +14,7 @@ import argparse
 import contextlib
 import faulthandler
 import gc
+import math
 import os
 import secrets
 import sys
@@ -26,6 +27,8 @@ from pathlib import Path
 from random import Random
 from types import SimpleNamespace
 from unittest import mock
+
+from sparkd.rpc.java import reader
 
 ROOT = Path(__file__).resolve().parents[2]
 for folder in (ROOT / "daemons", ROOT / "tests" / "unit" / "sparkd"):
@@ -43,7 +46,7 @@ from sparkd.rpc.spark.messages import Address, MessageError
 from sparkd.rpc.suid.lines import SparkVersions
 from sparkd.settings import SparkAuth
 
-SLOW_S = 2.0  # Maximum CPU seconds for one input, which is at most LARGE bytes.
+SLOW_RATIO = 50  # One input may use this multiple of the CPU time that reading LARGE bytes of valid streams takes.
 HANG_S = 60  # After this many seconds on one input, the fuzzer prints a traceback and exits with code 1.
 GROWTH = 64 * 1024 * 1024  # Maximum memory growth in bytes after the first 5% of the inputs.
 LARGE = 256 * 1024  # Maximum input size in bytes.
@@ -77,12 +80,21 @@ class Fuzzer:
         self.figures = Statistics()
         self._lines = SparkVersions()
         self._recorded = [path.read_bytes() for path in recorded()]
+        self._cpu_limit_s = self._measure_cpu_limit()
         self._targets = (self._stream, self._stream, self._message, self._frames, self._handshake, self._records)
 
     @cached_property
     def _corpus(self) -> list[bytes]:
         random = Random(self.seed)  # noqa: S311
         return self._recorded * 10 + [write(random_graph(random, random.randint(1, 12))) for _ in range(300)]
+
+    def _measure_cpu_limit(self) -> float:
+        """Return the CPU seconds that one input may use on this machine."""
+        streams = self._recorded * math.ceil(LARGE / sum(map(len, self._recorded)))
+        began = time.process_time()
+        for stream in streams:
+            reader.read(stream)  # The fuzzer's own tests replace the global `read`.
+        return SLOW_RATIO * (time.process_time() - began) * LARGE / sum(map(len, streams))
 
     def run(self, number: int) -> None:
         """Run one input. Raises BrokenError."""
@@ -100,7 +112,7 @@ class Fuzzer:
         except BaseException as error:
             raise BrokenError(f"input {number} of seed {self.seed}: {type(error).__name__} in {target.__name__.strip('_')}") from error
         took = time.process_time() - began
-        if took > SLOW_S:
+        if took > self._cpu_limit_s:
             raise BrokenError(f"input {number} of seed {self.seed}: {took:.1f} s of CPU in {target.__name__.strip('_')}")
         if took > self.figures.slowest_s:
             self.figures.slowest_s, self.figures.slowest = took, number

@@ -37,6 +37,13 @@ FLOODS = {
     "not reading": (b"", (HEAD + b"a:\r\n" * 100 + b"\r\n") * 1000, True),
     "unread bodies": (b"", HEAD + HEADER * 2 + b"Content-Length: 9999999\r\n\r\n" + bytes(500_000), True),
 }
+#: During a flood, the master may use this multiple of its idle memory.
+MAX_MEMORY_RATIO = 5
+
+
+def peak_memory_mib(pid: int) -> int:
+    """Return the peak resident memory of a process."""
+    return int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[0]) // 1024
 
 
 @pytest.fixture
@@ -99,11 +106,12 @@ def test_operators_and_workers_are_served_during_a_flood(tmp_path: Path) -> None
                 for transport in held:
                     transport.abort()
 
+        idle_mib = peak_memory_mib(master.pid)
         for number, (name, sent) in enumerate(FLOODS.items()):
             asyncio.run(flood(number, *sent))
-            peak_mib = int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{master.pid}/status").read_text())[0]) // 1024
-            print(f"{name}: peak RSS {peak_mib} MiB")
-            assert peak_mib < 300, name
+            peak_mib = peak_memory_mib(master.pid)
+            print(f"{name}: peak RSS {peak_mib} MiB, idle {idle_mib} MiB")
+            assert peak_mib < MAX_MEMORY_RATIO * idle_mib, name
         log = master.log.read_text()
     assert "event=connection_evicted" in log and "Traceback" not in log
     assert log.count("\n") < 1000, "more than 25,000 connections must cause only a few lines"

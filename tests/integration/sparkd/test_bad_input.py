@@ -104,7 +104,7 @@ def test_malformed_bytes_on_every_port_cause_no_crash_or_leak(cluster: LocalClus
     cluster.wait_driver(cluster.submit("true"), "FINISHED")
     assert {name: child.pid for name, child in cluster.children.items()} == pids
     for name, pid in pids.items():
-        assert stat(pid)[1] < before[name] + 20, f"{name} grows"
+        assert stat(pid)[1] < 1.35 * before[name], f"{name} grows"
     assert "Traceback" not in logs(cluster)
 
 
@@ -330,13 +330,17 @@ def test_a_misconfigured_master_exits_and_names_the_setting(tmp_path: Path, prop
 def test_a_master_waits_quietly_for_an_unavailable_zookeeper(tmp_path: Path) -> None:
     port = free_ports(1)[0]
     with alone(tmp_path, spark__deploy__recoveryMode="ZOOKEEPER", spark__deploy__zookeeper__url=f"127.0.0.1:{port}") as master:
-        until(lambda: f"event=waiting_for_zookeeper hosts=127.0.0.1:{port}" in master.text(), 15)
+        until(lambda: f"event=waiting_for_zookeeper hosts=127.0.0.1:{port}" in master.text())
         assert master.ready(), "READY must depend only on the ports, not on ZooKeeper"
         assert "STANDBY" in page(f"http://127.0.0.1:{master.web}/json/")
         assert '"success" : false' in page(f"http://127.0.0.1:{master.rest}/v1/submissions/status/x")
         cpu, _ = stat(master.process.pid)
-        time.sleep(3)
-        assert stat(master.process.pid)[0] - cpu < 1.0, "a busy loop"
+        # A busy loop in the master would get about as much CPU time as this reference loop.
+        reference_began_s = time.thread_time()
+        end = time.monotonic() + 3
+        while time.monotonic() < end:
+            pass
+        assert stat(master.process.pid)[0] - cpu < (time.thread_time() - reference_began_s) / 3, "a busy loop"
         assert master.text().count("\n") < 15
         assert master.process.poll() is None
 

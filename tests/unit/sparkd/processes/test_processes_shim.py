@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 from polling import is_running
+from shim_memory import MAX_MEMORY_RATIO, memory_ratio
 from worker_harness import until
 
 from sparkd.processes import runs, shim
@@ -158,11 +159,10 @@ async def test_shim_uses_little_memory(tmp_path: Path) -> None:
     run = Run(tmp_path / "1-1")
     await run.start(order(tmp_path, "sleep", "1000"))
     assert await run.find() is None and run.started is not None
-    status = Path(f"/proc/{run.started.keeper_pid}/status").read_text()
-    resident = next(int(line.split()[1]) for line in status.splitlines() if line.startswith("VmRSS"))
+    ratio = memory_ratio(run.started.keeper_pid)
     run.terminate()
     await run.wait()
-    assert resident < 12 * 1024
+    assert ratio < MAX_MEMORY_RATIO
 
 
 async def test_new_worker_adopts_the_run_and_gets_its_exit(tmp_path: Path) -> None:

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 from polling import DEADLINE_S
+from shim_memory import MAX_MEMORY_RATIO, memory_ratio
 from worker_harness import until
 
 from sparkd.processes import verifier
@@ -164,5 +165,4 @@ async def test_peer_that_does_not_read_is_disconnected(tmp_path: Path) -> None:
 async def test_shim_with_a_worker_endpoint_uses_little_memory(tmp_path: Path) -> None:
     async with shim(tmp_path) as (run, _):
         assert run.started is not None
-        status = Path(f"/proc/{run.started.keeper_pid}/status").read_text()
-        assert next(int(line.split()[1]) for line in status.splitlines() if line.startswith("VmRSS")) < 14 * 1024
+        assert memory_ratio(run.started.keeper_pid) < MAX_MEMORY_RATIO

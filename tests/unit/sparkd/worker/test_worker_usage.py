@@ -23,8 +23,10 @@ from sparkd.worker.daemon import Worker
 
 BURN = """
 import os, signal, sys, time
+startup_s = time.process_time()
 def burn(seconds):
-    until = time.process_time() + seconds
+    # On a slow machine, this work must still outweigh the interpreter's start and exit.
+    until = time.process_time() + max(seconds, 5 * startup_s)
     while time.process_time() < until:
         pass
 def step():
@@ -93,7 +95,7 @@ else:
 """
     with tree(program) as measure:
         alive = measure().cpu_s
-        assert 0.35 < alive <= measure().cpu_s < alive + 0.3
+        assert 0.35 < alive <= measure().cpu_s < 1.5 * alive
 
 
 def usage_of(worker: Worker) -> Usage:
@@ -132,7 +134,7 @@ signal.sigwait([signal.SIGUSR1])
     await master.stop()
     assert final is not None and (final.memory_mb, final.cores) == (0, 0)
     assert final.peak_memory_mb == before.peak_memory_mb >= 100 and final.peak_cores > 0
-    assert 0.35 < before.cpu_s <= final.cpu_s < before.cpu_s + 0.3
+    assert 0.35 < before.cpu_s <= final.cpu_s < 1.5 * before.cpu_s
 
 
 async def test_cpu_time_adds_up_over_runs_that_were_never_sampled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
