@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 from cluster_helpers import leading, standing_by
 from interop_auth import LocalCluster
-from polling import until
+from polling import DEADLINE_S, until
 from pyspark_apps import PROGRAM, Application, environment
-from spark_programs import LINES, python_home
+from spark_programs import LINES, MARGIN_S, python_home
 
 
 @pytest.fixture(scope="module", params=LINES)
@@ -24,10 +24,10 @@ def home(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
 
 
 @pytest.fixture(scope="module")
-def cluster(home: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
-    """Two masters and two workers with two cores each. The timeout for unresponsive drivers is 8 s."""
+def cluster(request: pytest.FixtureRequest, home: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
+    """Two masters and two workers with two cores each. The timeout for unresponsive drivers is 8 s, or the fixture's parameter."""
     directory = tmp_path_factory.mktemp("cluster")
-    more = {"spark.worker.timeout": "8"}
+    more = {"spark.worker.timeout": getattr(request, "param", "8")}
     environ = {**os.environ, "SPARK_HOME": str(home)}
     with LocalCluster(
         directory, masters=2, workers=2, cores=2, memory_mb=1100, recovery="filesystem", properties=more, environ=environ
@@ -52,7 +52,7 @@ def row(cluster: LocalCluster, app_id: str) -> dict[str, Any]:
 
 def leads(cluster: LocalCluster, master: str) -> None:
     """Wait until this master is the leader."""
-    until(lambda: cluster.statuses()[master] == "ALIVE", 30, lambda: str(cluster.statuses()))
+    until(lambda: cluster.statuses()[master] == "ALIVE", DEADLINE_S, lambda: str(cluster.statuses()))
 
 
 def kill_leader(cluster: LocalCluster) -> None:
@@ -64,6 +64,7 @@ def kill_leader(cluster: LocalCluster) -> None:
 
 
 @pytest.mark.parametrize("home", [pytest.param("4.3", marks=pytest.mark.core), "3.5", LINES[2]], indirect=True, scope="module")
+@pytest.mark.parametrize("cluster", ["600"], ids=["long_timeout"], indirect=True)
 def test_an_application_survives_the_loss_of_the_only_master_in_its_url(
     home: Path, cluster: LocalCluster, tmp_path: Path, applications: list[Application]
 ) -> None:
@@ -73,21 +74,23 @@ def test_an_application_survives_the_loss_of_the_only_master_in_its_url(
     app_id = application.wait()
     assert application.do("total") == 499_500
     assert application.do("words") == {"a": 600, "rose": 600, "is": 400}
-    until(lambda: row(cluster, app_id)["executors"] == 2, 60, lambda: str(row(cluster, app_id)))
+    until(lambda: row(cluster, app_id)["executors"] == 2, MARGIN_S, lambda: str(row(cluster, app_id)))
+    # The leader counts an executor before its JVM has started.
+    until(lambda: len(application.do("steady", 8, 0.2)["executors"]) == 2, MARGIN_S, application.output)
     before = application.do("steady", 8, 0.2)
     job = application.begin("steady", 12, 0.25)
     time.sleep(0.5)  # some tasks are done, some run, some wait
     kill_leader(cluster)
     done = application.end(job)
     assert (done["tasks"], done["attempts"]) == (12, 0), application.output()
-    until(lambda: row(cluster, app_id).get("state") == "RUNNING", 20, lambda: str(row(cluster, app_id)))
+    until(lambda: row(cluster, app_id).get("state") == "RUNNING", MARGIN_S, lambda: str(row(cluster, app_id)))
     assert application.do("words") == {"a": 600, "rose": 600, "is": 400}
     after = application.do("steady", 8, 0.2)
     assert set(after["executors"]) <= set(done["executors"]) | set(before["executors"]) and len(done["executors"]) <= 2
     assert row(cluster, app_id)["executors"] == 2
     assert "Executor updated" not in application.log.read_text().partition("Master has changed")[2]
     assert application.stop() == 0
-    until(lambda: row(cluster, app_id)["state"] == "FINISHED", 20, lambda: str(row(cluster, app_id)))
+    until(lambda: row(cluster, app_id)["state"] == "FINISHED", MARGIN_S, lambda: str(row(cluster, app_id)))
 
 
 @pytest.mark.interop

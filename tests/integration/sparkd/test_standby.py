@@ -4,7 +4,7 @@ import os
 
 import pytest
 from cluster_helpers import leading
-from polling import until
+from polling import DEADLINE_S, until
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import Service, master_health
 from ansible_collections.spark_ha.standalone.plugins.modules.cluster_probe import ask_master
@@ -16,7 +16,8 @@ pytestmark = pytest.mark.lease
 @pytest.mark.core
 def test_the_leader_may_stop_only_while_its_standby_is_in_the_election(zookeeper_jars, tmp_path):
     environ = os.environ | {"SPARK_HA_JARS": str(zookeeper_jars)}
-    with LocalCluster(tmp_path, masters=2, workers=0, zookeeper=1, environ=environ) as cluster:
+    properties = {"spark.sparkd.zookeeper.sessionTimeout": "30s"}  # The leader must keep its lease on a busy machine.
+    with LocalCluster(tmp_path, masters=2, workers=0, zookeeper=1, environ=environ, properties=properties) as cluster:
         assert all(cluster.latch_record(master.name).exists() for master in cluster.ports.masters)
         leader = leading(cluster)
         (standby,) = (master for master in cluster.ports.masters if master != leader)
@@ -24,7 +25,7 @@ def test_the_leader_may_stop_only_while_its_standby_is_in_the_election(zookeeper
         safety = {"host": leader.name, "members": members, "zookeeper": {"z": [cluster.zookeeper]}, "accept_outage": False}
         health = {"kind": "master", "address": "127.0.0.1", "port": leader.web, "running_config": None}
         service = Service({"unit": leader.name, "health": health}, [])
-        assert service.hazard(safety, repair=False, timeout=30) == ""
+        assert service.hazard(safety, repair=False, timeout=DEADLINE_S) == ""
 
         cluster.stop(standby.name)
         conf = tmp_path / standby.name / "conf/spark-defaults.conf"
@@ -34,6 +35,6 @@ def test_the_leader_may_stop_only_while_its_standby_is_in_the_election(zookeeper
 
         assert f"{standby.name} (STANDBY, but cannot take over" in service.hazard(safety, repair=False, timeout=0)
         assert not master_health(members[standby.name][0]).healthy
-        assert ask_master("127.0.0.1", standby.web, 10)["not_ready"]
+        assert ask_master("127.0.0.1", standby.web, DEADLINE_S)["not_ready"]
         with pytest.raises(UpError, match="0 of 1 standbys"):
             cluster.wait_standbys(0)

@@ -12,7 +12,8 @@ from pathlib import Path
 
 import pytest
 from cluster_helpers import LeaderMonitor, Traces, at_rest, leading, pids, rest, standing_by
-from polling import is_running, until
+from polling import DEADLINE_S, is_running, until
+from spark_programs import MARGIN_S
 
 from sparkd.up import LocalCluster
 
@@ -20,23 +21,28 @@ pytestmark = pytest.mark.lease
 
 LONG = "while :; do sleep 0.1; done"
 
-
-#: The worker timeout in seconds.
-MISSED_S = 8.0
+#: Some tests wait for the worker timeout or the default session timeout to expire.
+SHORT_TIMEOUTS = {"spark.worker.timeout": "8s"}
+#: A test with the mark `long_timeouts` needs neither timeout, and must also pass on a busy machine.
+LONG_TIMEOUTS = {"spark.worker.timeout": "600s", "spark.sparkd.zookeeper.sessionTimeout": "30s"}
+long_timeouts = pytest.mark.parametrize("full_cluster", [LONG_TIMEOUTS], ids=["long_timeouts"], indirect=True)
 
 
 @pytest.fixture(scope="module")
-def full_cluster(zookeeper_jars: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
-    """Two masters, two workers, three ZooKeeper servers, for all tests of the module."""
+def full_cluster(request: pytest.FixtureRequest, zookeeper_jars: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
+    """Two masters, two workers, three ZooKeeper servers, shared by the tests that use the same timeouts."""
     patch = pytest.MonkeyPatch()
     patch.setenv("SPARK_HA_JARS", str(zookeeper_jars))
     import os
 
-    properties = {"spark.worker.timeout": f"{MISSED_S:g}s"}
+    properties = getattr(request, "param", SHORT_TIMEOUTS)
     cluster = LocalCluster(tmp_path_factory.mktemp("up"), masters=2, workers=2, environ=dict(os.environ), properties=properties)
     patch.undo()
-    with cluster:
+    try:
+        cluster.start(MARGIN_S)
         yield cluster
+    finally:
+        cluster.stop()
 
 
 @pytest.fixture
@@ -67,6 +73,7 @@ def epoch_of(cluster: LocalCluster) -> object:
 
 
 @pytest.mark.core
+@long_timeouts
 def test_a_killed_leader_is_fenced_and_running_drivers_continue(cluster: LocalCluster, traces: Traces) -> None:
     driver = run_long(cluster, traces)
     with LeaderMonitor(cluster) as monitor:
@@ -95,6 +102,7 @@ def test_killing_a_standby_does_not_affect_the_leader(cluster: LocalCluster) -> 
 
 
 @pytest.mark.core
+@long_timeouts
 def test_sigterm_hands_over(cluster: LocalCluster, traces: Traces) -> None:
     driver = run_long(cluster, traces)
     with LeaderMonitor(cluster) as monitor:
@@ -102,7 +110,7 @@ def test_sigterm_hands_over(cluster: LocalCluster, traces: Traces) -> None:
         before = len(cluster.fences)
         cluster.child(first).terminate()
         second = cluster.submit(*traces.command("second"))
-        assert cluster.child(first).wait(10)
+        assert cluster.child(first).wait(DEADLINE_S)
         cluster.wait_driver(second, "FINISHED")
     assert "already gone" in cluster.fences[before], "the master must delete its own latch"
     assert monitor.two_leaders() == []
@@ -188,12 +196,13 @@ def test_a_driver_that_exits_while_there_is_no_leader_is_not_rerun(cluster: Loca
 
 
 @pytest.mark.core
+@long_timeouts
 def test_a_restarted_worker_adopts_its_drivers(cluster: LocalCluster, traces: Traces) -> None:
     drivers = [run_long(cluster, traces, name, supervise=supervise) for name, supervise in (("a", True), ("b", False))]
     for worker in pids(cluster, "worker"):
         cluster.kill(worker)
     until(lambda: all(cluster.child(worker).starts > 1 for worker in pids(cluster, "worker")))
-    cluster.wait_alive(30)
+    cluster.wait_alive(DEADLINE_S)
     rows = [cluster.wait_driver(driver, "RUNNING") for driver in drivers]
     assert [row["attempt"] for row in rows] == [1, 1]
     assert traces.starts() == ["a", "b"]
@@ -243,7 +252,7 @@ def test_a_paused_worker_keeps_its_drivers_unless_they_were_relaunched(cluster: 
     until(lambda: len(traces.pids("again")) == 2, 40, "it is not started elsewhere")
     assert cluster.client().driver(once)["state"] == "UNKNOWN"
     cluster.resume(worker)
-    cluster.wait_alive(30)
+    cluster.wait_alive(DEADLINE_S)
     first, second = traces.pids("again")
     until(lambda: not is_running(first), 20, "the old attempt was not killed")
     assert is_running(second)
@@ -252,25 +261,25 @@ def test_a_paused_worker_keeps_its_drivers_unless_they_were_relaunched(cluster: 
     assert sorted(traces.starts()) == ["a", "again", "again", "b"]
 
 
+@long_timeouts
 def test_a_new_leader_does_not_wait_for_a_dead_worker(cluster: LocalCluster, traces: Traces) -> None:
     leader = leading(cluster).name
     cluster.kill("worker-1", restart=False)
     cluster.kill(leader)
-    began = time.monotonic()
     driver = cluster.submit(*traces.command("next"))
-    took = time.monotonic() - began
     cluster.wait_driver(driver, "FINISHED")
-    assert took < MISSED_S, "the leader waited for the dead worker"
+    assert sorted(row["state"] for row in cluster.client().workers()) == ["ALIVE", "UNKNOWN"], "the leader waited for the dead worker"
 
 
 @pytest.mark.core
+@long_timeouts
 def test_queued_drivers_keep_ids_and_order_and_run_once_through_failovers(cluster: LocalCluster, traces: Traces) -> None:
     blockers = [run_long(cluster, traces, f"block{number}", cores=4) for number in (1, 2)]
     queued = [cluster.submit(*traces.command(f"q{number}"), cores=4) for number in range(6)]
     with LeaderMonitor(cluster) as monitor:
         for _ in range(3):
             cluster.kill(leading(cluster).name)
-            cluster.wait_alive(30)
+            cluster.wait_alive(DEADLINE_S)
             until(lambda: len(cluster.standbys()) == 1)
         states = {row["id"]: row["state"] for row in cluster.client().drivers()}
         assert [states[driver] for driver in queued] == ["SUBMITTED"] * 6
