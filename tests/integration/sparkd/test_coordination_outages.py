@@ -170,9 +170,7 @@ async def test_the_quorum_is_lost_and_comes_back(servers: Ensemble) -> None:
         await asyncio.to_thread(client.start, 60)
         await asyncio.to_thread(client.ensure_path, "/independent")
         back = time.monotonic()
-        while max(pair.a.engine.lease_left_s(), pair.b.engine.lease_left_s()) <= 0:
-            assert time.monotonic() - back < 30
-            await asyncio.sleep(0.01)
+        await until(lambda: max(pair.a.engine.lease_left_s(), pair.b.engine.lease_left_s()) > 0, "a leader")
         took.append(time.monotonic() - back)
         await asyncio.to_thread(client.stop)
         client.close()

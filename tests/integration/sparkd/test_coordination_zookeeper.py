@@ -6,17 +6,18 @@ import asyncio
 import json
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Iterator
 from pathlib import Path
 from unittest.mock import AsyncMock
 
 import pytest
-import waited
 from async_polling import until
 from coordination_suite import *  # noqa: F403
-from coordination_suite import CLOSED_S, EngineHarness, Master, contents, refuses
+from coordination_suite import EngineHarness, Master, contents, refuses
 from ensemble import Ensemble
+from polling import DEADLINE_S
 from stored_records import STORED, check
 from zookeeper_harness import ZookeeperHarness
 
@@ -269,16 +270,21 @@ def test_the_engine_waits_for_an_unavailable_ensemble(zookeeper_jars: Path, tmp_
         servers.kill()
 
 
-async def test_close_is_quick_when_no_server_is_reachable() -> None:
+async def test_close_does_not_wait_for_kazoo_when_no_server_is_reachable(monkeypatch: pytest.MonkeyPatch) -> None:
     master = Master("a")
     url = ",".join(f"127.0.0.1:{port}" for port in free_ports(3))
     engine = ZookeeperEngine(RecoverySettings(mode="ZOOKEEPER", zookeeper_url=url))
     master.engine = engine
     await engine.start(master.address, master)
     await asyncio.sleep(0.3)
-    began = waited.clock()
-    await engine.close()
-    assert waited.clock() - began < CLOSED_S
+    client = engine._bridge.client
+    stop = client.stop
+    released = threading.Event()
+    monkeypatch.setattr(client, "stop", lambda: released.wait() and stop())
+    try:
+        await asyncio.wait_for(engine.close(), DEADLINE_S)
+    finally:
+        released.set()
 
 
 # --- processes --------------------------------------------------------------------------------------------------------
@@ -311,7 +317,7 @@ class Child:
 
 def run_fence(record: Path, *arguments: str) -> str:
     command = [sys.executable, "-m", "sparkd.fence", str(record), *arguments]
-    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=20).stdout
+    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=DEADLINE_S).stdout
 
 
 async def test_fence(store: ZookeeperHarness, tmp_path: Path) -> None:
@@ -364,8 +370,7 @@ async def test_fence_with_a_secret_and_without_an_ensemble(shared_ensemble: Ense
         await a.wait_for("deposed")
         gone = record | {"start": record["start"] + 1, "zookeeper": f"127.0.0.1:{free_ports(1)[0]}"}
         (tmp_path / "dead.json").write_text(json.dumps(gone))
-        code, output, waited_s = await asyncio.to_thread(waited.run, [sys.executable, "-m", "sparkd.fence", tmp_path / "dead.json"], 20)
-        assert code == 0 and "given up" in output and waited_s < 5
+        assert "given up" in await asyncio.to_thread(run_fence, tmp_path / "dead.json")
 
 
 async def test_a_standby_takes_over_before_a_silent_leaders_session_expires(

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import signal
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -18,7 +17,7 @@ from sparkd.up import LocalCluster
 
 pytestmark = pytest.mark.lease
 
-#: The session timeout is long, so that an earlier failover proves that the fence process worked.
+#: The session timeout is long, so that the session cannot expire before the fence process runs.
 SESSION_S = 20.0
 
 
@@ -38,9 +37,10 @@ def test_the_leader_is_replaced_before_its_session_expires_and_the_fence_process
     assert child.pid
     (fencer,) = fence_processes(child.pid)
     os.kill(fencer, signal.SIGTERM)  # systemd signals the whole unit, and the fence process must ignore that.
-    began = time.monotonic()
+    log_start = len(child.log.read_text())
     child.signal(how)
     until(lambda: latchrecord.start_of(fencer) is None)
     until(lambda: leading(cluster).name != first)
-    assert time.monotonic() - began < SESSION_S / 2
+    cause = "event=fence result='fenced'" if how == signal.SIGKILL else "event=latch_released"
+    assert cause in child.log.read_text()[log_start:]
     until(lambda: cluster.standbys() == [first] and cluster.latch_record(first).exists())  # The old leader has rejoined.

@@ -52,7 +52,7 @@ def submit_in_cluster(home: Path, work_dir: Path, master: str) -> subprocess.Com
 
 
 def test_apaches_workers_at_sparkd_masters(home: Path, tmp_path: Path, ending: contextlib.ExitStack) -> None:
-    """Kill the leader during a job, run a driver on a Worker, then stop a Worker, which must become DEAD within seconds."""
+    """Kill the leader during a job, run a driver on a Worker, then stop a Worker, which must become DEAD before its timeout."""
     environ = {**os.environ, "SPARK_HOME": str(home)}
     cluster = ending.enter_context(LocalCluster(tmp_path / "cluster", masters=2, workers=0, recovery="filesystem", environ=environ))
     workers = [ApacheWorker(home, tmp_path / f"jvm-{number}", cluster.master_url) for number in (1, 2)]
@@ -101,9 +101,9 @@ def test_apaches_workers_at_sparkd_masters(home: Path, tmp_path: Path, ending: c
         assert (ended["state"], ended["exit_code"], ended["attempt"]) == ("FINISHED", 0, 1), logs()
 
     workers[0].end()
-    begun = time.monotonic()
-    until(lambda: sorted(one["state"] for one in cluster.client().workers()) == ["ALIVE", "DEAD"], 30, logs)
-    assert time.monotonic() - begun < 20  # not spark.worker.timeout, 60 s
+    until(lambda: sorted(one["state"] for one in cluster.client().workers()) == ["ALIVE", "DEAD"], MARGIN_S, logs)
+    leader_log = cluster.child(leading(cluster).name).log
+    until(lambda: "has exited: its port is closed" in leader_log.read_text(), why="only the worker timeout detected the exit")
 
 
 class SparkdWorker:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import missing_pidfd
 import pytest
-import waited
+from fake_time import FakeTime
 from polling import DEADLINE_S
 
 from latchkeeper import record, rules, stop, zk
@@ -166,12 +166,14 @@ def test_the_master_is_killed_after_an_error_during_the_handover(harness: Harnes
     assert harness.code == -signal.SIGKILL
 
 
-def test_the_master_is_killed_in_time_if_no_standby_takes_over(harness: Harness) -> None:
+def test_the_master_is_killed_in_time_if_no_standby_takes_over(harness: Harness, monkeypatch: pytest.MonkeyPatch) -> None:
     harness.ensemble.takes_over = False
-    began = waited.clock()
+    clock = FakeTime()
+    monkeypatch.setattr(stop, "time", clock)
+    monkeypatch.setattr(proc, "all_stopped", lambda _: True)
     assert harness.stop() == "handed over"
     assert harness.code == -signal.SIGKILL
-    assert waited.clock() - began < 5
+    assert clock.slept_s == pytest.approx(harness.config.handover_timeout_s, abs=2 * stop.POLL_S)
 
 
 def without_a_record(harness: Harness) -> None:

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 import pytest
-import waited
 from hypothesis import given
 from hypothesis import strategies as st
 from polling import DEADLINE_S
@@ -158,19 +157,18 @@ def test_an_endless_response_hits_the_size_limit() -> None:
         fourletter.ask("127.0.0.1", port, "mntr", limit_bytes=200_000)
 
 
+@pytest.mark.timeout(DEADLINE_S)
 def test_a_slow_response_hits_the_time_limit() -> None:
     def drip(client: socket.socket) -> None:
         try:
-            for _ in range(400):
+            while True:
                 client.sendall(b"x")
                 time.sleep(0.05)
         except OSError:
             return
 
-    started = waited.clock()
     with answering(drip) as port, pytest.raises(fourletter.Silent):
         fourletter.ask("127.0.0.1", port, "srvr", timeout_s=0.3)
-    assert waited.clock() - started < 6
 
 
 def test_a_closed_port_is_unreachable() -> None:

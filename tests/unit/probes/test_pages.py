@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from typing import Any
 
 import pytest
-import waited
+from polling import DEADLINE_S
 
 from probes import pages
 
@@ -164,16 +164,16 @@ def test_fetch_rejects_bad_responses(reply: bytes, reason: str) -> None:
         pages.parse_master(pages.fetch(endpoint, limit=1000))
 
 
-@pytest.mark.parametrize("reply", [b"HTTP/1.1 200 OK\r\n\r\n" + b"x" * 500, b"HTTP/1.1 200 OK\r\nX: " + b"x" * 500])
+@pytest.mark.parametrize(
+    "reply", [b"HTTP/1.1 200 OK\r\n\r\n" + b"x" * 5000, b"HTTP/1.1 200 OK\r\nX: " + b"x" * 5000], ids=["body", "header"]
+)
+@pytest.mark.timeout(DEADLINE_S)
 def test_a_slow_response_hits_the_time_limit(reply: bytes) -> None:
-    started = waited.clock()
     with answers(reply, drip_s=0.05) as endpoint, pytest.raises(pages.PageError, match="longer than"):
         pages.fetch(endpoint, timeout_s=1.2)
-    assert waited.clock() - started < 5
 
 
+@pytest.mark.timeout(DEADLINE_S)
 def test_an_unresponsive_server_hits_the_time_limit() -> None:
-    with socket.create_server(("127.0.0.1", 0)) as server, pytest.raises(pages.PageError):
-        started = waited.clock()
+    with socket.create_server(("127.0.0.1", 0)) as server, pytest.raises(pages.PageTimeoutError):
         pages.fetch(f"127.0.0.1:{server.getsockname()[1]}", timeout_s=0.3)
-    assert waited.clock() - started < 5

@@ -11,7 +11,6 @@ from collections.abc import Awaitable, Sequence
 from typing import Any, Self
 
 import pytest
-import waited
 from async_polling import until
 from polling import DEADLINE_S
 
@@ -29,9 +28,6 @@ from sparkd.coordination.api import (
 from sparkd.core.effects import Write
 from sparkd.core.values import Epoch, Record
 from sparkd.util.clock import boot_s
-
-#: Time limit for `close` in seconds. The engine's own timeouts add up to 1.6 s, whereas stock kazoo would take 10 s.
-CLOSED_S = 8.0
 
 
 class Master:
@@ -255,11 +251,9 @@ async def test_a_restarted_master_rejoins_as_a_standby(harness: EngineHarness) -
     assert (await a2.wait_for("elected")).number > b.last("elected").number
 
 
-async def test_closing_is_quick_and_may_be_repeated(harness: EngineHarness) -> None:
+async def test_closing_deposes_the_leader_and_may_be_repeated(harness: EngineHarness) -> None:
     a = await harness.leader("a")
-    began = waited.clock()
-    await a.engine.close()
-    assert waited.clock() - began < CLOSED_S
+    await asyncio.wait_for(a.engine.close(), DEADLINE_S)
     assert a.names() == ["elected", "deposed"]
     await a.engine.close()
     assert a.names() == ["elected", "deposed"]
@@ -516,13 +510,11 @@ async def test_a_write_during_a_partition_is_not_acknowledged(harness: EngineHar
     await a.wait_for("deposed")
 
 
-async def test_closing_during_a_partition_is_quick(harness: EngineHarness) -> None:
+async def test_closing_does_not_wait_for_the_end_of_a_partition(harness: EngineHarness) -> None:
     needs(harness, "sessions")
     a = await harness.leader("a")
     await harness.cut(a)
-    began = waited.clock()
-    await a.engine.close()
-    assert waited.clock() - began < CLOSED_S
+    await asyncio.wait_for(a.engine.close(), DEADLINE_S)
     assert a.names() == ["elected", "deposed"]
 
 

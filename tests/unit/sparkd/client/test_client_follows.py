@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import waited
 from cli_masters import Masters
 from client_harness import ResponseDropper, closed_port
+from fake_time import FakeTime
 from http_fakes import WORKER, report
 from polling import DEADLINE_S
 
@@ -109,6 +109,14 @@ def test_client_waits_for_a_leader_and_reports_the_reason() -> None:
     assert "STANDBY" in messages[0]
 
 
+@pytest.fixture
+def fake_client_time(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Count only the client's pauses towards its timeout, so that every master can respond before a short timeout expires."""
+    monkeypatch.setattr("sparkd.client.rest.time", FakeTime())
+    monkeypatch.setattr("sparkd.client.rest.request", lambda *arguments: request(*arguments[:5], DEADLINE_S, *arguments[6:]))
+
+
+@pytest.mark.usefixtures("fake_client_time")
 @pytest.mark.parametrize("reply", [b"HTTP/1.0 404 Not Found\r\n\r\n404: Not Found", b"Apache ZooKeeper\n"])
 def test_wrong_port_is_reported(reply: bytes) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
@@ -130,6 +138,7 @@ def test_wrong_port_is_reported(reply: bytes) -> None:
     assert ": Connection refused" in str(caught.value)
 
 
+@pytest.mark.usefixtures("fake_client_time")
 def test_timeout_message_lists_the_error_of_each_master() -> None:
     silent = closed_port()
     with Masters(1) as masters:
@@ -177,10 +186,16 @@ def test_client_switches_to_the_new_leader() -> None:
         assert [[request_id for _, request_id in daemon.submitted] for daemon in masters.daemons] == [["r1"], ["r2"]]
 
 
-def test_rejected_request_is_not_retried() -> None:
+def test_rejected_request_is_not_retried(monkeypatch: pytest.MonkeyPatch) -> None:
+    requests = []
+
+    def send(*arguments: Any) -> Any:
+        requests.append(arguments)
+        return request(*arguments[:5], DEADLINE_S, *arguments[6:])
+
+    monkeypatch.setattr("sparkd.client.rest.request", send)
     with Masters(1) as masters:
         client = Client(masters.addresses, patience_s=DEADLINE_S)
-        before = waited.clock()
         with pytest.raises(Refused, match=r"description\.argv: required when kind is command") as caught:
             client.submit({"kind": "command", "argv": []}, "r1")
         assert caught.value.status == 400
@@ -188,7 +203,7 @@ def test_rejected_request_is_not_retried() -> None:
             client.driver("driver-9")
         with pytest.raises(Refused):
             client.kill("../../state")
-        assert waited.clock() - before < 10
+        assert len(requests) == 3
 
 
 def test_full_queue_fails_the_submission_without_a_retry(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
@@ -216,7 +231,7 @@ def test_a_submission_that_may_be_stored_fails_with_its_request_id(uncertain: bo
 
     with Masters(1) as masters:
         monkeypatch.setattr(masters[0], "submit", fail)
-        monkeypatch.setattr("sparkd.client.rest.request", lambda *arguments: request(*arguments[:5], 30.0))
+        monkeypatch.setattr("sparkd.client.rest.request", lambda *arguments: request(*arguments[:5], DEADLINE_S, *arguments[6:]))
         with pytest.raises(ClientError, match="no leader responded") as caught:
             Client(masters.addresses, patience_s=0.3).submit(COMMAND, "r1")
         assert ("--request-id r1" in str(caught.value)) is uncertain
@@ -309,6 +324,7 @@ def test_request_ids_differ() -> None:
     assert len({new_request_id() for _ in range(100)}) == 100
 
 
+@pytest.mark.usefixtures("fake_client_time")
 def test_a_client_that_reaches_only_a_standby_names_the_leader() -> None:
     with Masters(2) as masters:
         masters.lead(1)

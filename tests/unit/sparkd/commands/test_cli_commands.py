@@ -11,8 +11,8 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-import waited
 from cli_masters import Masters
+from fake_time import FakeTime
 from http_fakes import WORKER, report
 
 from sparkd import cli
@@ -172,8 +172,10 @@ def test_unconfigured_user_gets_a_hint_without_waiting(tmp_path: Path, capsys: C
     (tmp_path / "profile").touch()
     monkeypatch.setattr(client_access, "PROFILE", tmp_path / "profile")
     monkeypatch.setattr(client, "REST_PORT", free_ports(1)[0])
-    began = waited.clock()
+    clock = FakeTime()
+    monkeypatch.setattr(client, "time", clock)
     assert cli.run(["list"]) == 1
+    assert clock.slept_s == 0
     assert re.search(r"no master is listening on 127\.0\.0\.1:\d+: run the command .*in a login shell.*--masters", capsys.readouterr().err)
     monkeypatch.setattr(client_access, "PROFILE", tmp_path / "none")
     assert cli.run(["list", "--patience", "1s"]) == 1
@@ -192,7 +194,6 @@ def test_unconfigured_user_gets_a_hint_without_waiting(tmp_path: Path, capsys: C
     assert f"the group {key.group()}" in message
     key.chmod(0o600)
     assert ("your own token" in client_access.read_access_hint(key)) == (key.stat().st_gid == 0)
-    assert waited.clock() - began < 10
 
 
 def test_kill_accepts_application_ids(capsys: Captured) -> None:

@@ -10,7 +10,7 @@ import time
 from collections.abc import Iterator
 
 import pytest
-import waited
+from fake_time import FakeTime
 from polling import DEADLINE_S
 from scripted_zookeeper import SESSION, Server, answer, stat, usual
 
@@ -104,12 +104,13 @@ def test_an_unresponsive_server_is_skipped() -> None:
         assert delete(record) == "fenced"
 
 
-def test_the_fence_gives_up_at_its_time_limit_without_a_server() -> None:
+def test_the_fence_gives_up_at_its_time_limit_without_a_server(monkeypatch: pytest.MonkeyPatch) -> None:
     (port,) = free_ports(1)
     record = latch_record.LatchRecord(session=1, latch="/a", zookeeper=f"127.0.0.1:{port}", pid=1, start=1, boot="x")
-    wall, began = time.monotonic(), waited.clock()
-    assert delete(record, 0.3) == "given up"
-    assert time.monotonic() - wall >= 0.3 and waited.clock() - began < 3
+    clock = FakeTime()
+    monkeypatch.setattr(fence, "time", clock)
+    assert fence._delete(record, "", clock.monotonic() + 0.3)[0] == "given up"
+    assert clock.slept_s == pytest.approx(0.3, abs=0.1)
 
 
 def test_connect_strings_support_default_ports_and_ipv6() -> None:

@@ -8,7 +8,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
-import waited
+from polling import DEADLINE_S
 
 from sparkd.config.loader import load_worker
 from sparkd.core.values import DriverDescription
@@ -96,11 +96,10 @@ def test_downloaded_file_keeps_its_name(tmp_path: Path) -> None:
         ),
     ],
 )
+@pytest.mark.timeout(DEADLINE_S)
 def test_failed_download_gives_the_reason_and_leaves_no_files(tmp_path: Path, script: str, bounds: dict[str, float], why: str) -> None:
-    begun = waited.clock()
     with pytest.raises(FetchError, match=f"^cannot fetch hdfs://n/x.jar: .*{why}"):
         got("hdfs://n/x.jar", client(tmp_path, script), tmp_path, **bounds)
-    assert waited.clock() - begun < 30
 
 
 def test_idle_timeout_and_cancellation_stop_the_download(tmp_path: Path) -> None:

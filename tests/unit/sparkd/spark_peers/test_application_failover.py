@@ -11,7 +11,7 @@ from gateway_harness import Driver, GatewayHarness, described
 from gateway_peers import Intruder, app, apps
 from master_harness import alive, engine_of, until
 from peer_harness import Cluster
-from polling import DEADLINE_S
+from polling import DEADLINE_S, NEVER_S
 
 from sparkd.coordination.api import StoreUnavailable
 from sparkd.core import events
@@ -118,7 +118,8 @@ async def test_request_to_a_suspended_leader_is_answered_when_it_resumes(harness
     assert app(master, app_id).targets == {0: 0} if kind == "request" else 0 not in app(master, app_id).executors
 
 
-async def test_request_to_a_deposed_leader_fails_without_waiting(harness: GatewayHarness) -> None:
+async def test_request_to_a_deposed_leader_fails_without_waiting(harness: GatewayHarness, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sparkd.master.pipeline.SUSPENDED_WAIT_S", NEVER_S)
     master = await harness.leading()
     driver = await harness.driver(master)
     driver.register()
