@@ -19,6 +19,8 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from statistics import quantiles
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "daemons"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "unit"))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "unit" / "sparkd"))
 
 from http_fakes import FakeMaster, master_settings

@@ -10,6 +10,8 @@ from typing import Any
 
 import aiohttp
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "daemons"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "unit"))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "unit" / "sparkd"))
 
 from apache_master import ApacheMaster

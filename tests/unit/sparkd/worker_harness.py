@@ -12,6 +12,7 @@ from pathlib import Path
 
 import async_polling
 from polling import DEADLINE_S
+from project import ROOT
 
 from sparkd.core.entities import JOB_OPTIONS
 from sparkd.core.values import DriverDescription, Epoch, ProcessRef, ProcessReport
@@ -150,8 +151,9 @@ class Separate:
         self.process: asyncio.subprocess.Process | None = None
 
     async def start(self) -> Separate:
+        environ = {**os.environ, "PYTHONPATH": f"{ROOT}/daemons:{ROOT}/tests/unit"}
         self.process = await asyncio.create_subprocess_exec(
-            *(sys.executable, __file__, str(self.work_dir), str(self.port)), stderr=asyncio.subprocess.DEVNULL
+            *(sys.executable, __file__, str(self.work_dir), str(self.port)), stderr=asyncio.subprocess.DEVNULL, env=environ
         )
         return self
 
