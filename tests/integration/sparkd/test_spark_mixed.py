@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+import deployed_worker
 import interop_auth
 import pytest
 from apache_master import ApacheMaster, ApacheWorker
@@ -119,6 +120,7 @@ class SparkdWorker:
         self._environ = {**kept, "SPARK_HOME": str(home), "SPARK_CONF_DIR": str(conf), "SPARK_LOCAL_IP": "127.0.0.1"}
         self._command = [sys.executable, "-m", "sparkd.cli", "worker", "-h", "127.0.0.1", "--webui-port", "0"]
         self._command += ["-d", str(directory / "work"), "-c", "2", "-m", "1100m", masters]
+        deployed_worker.configure(directory, self._environ)
         self.start()
 
     def start(self) -> None:
