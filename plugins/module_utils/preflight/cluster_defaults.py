@@ -41,7 +41,7 @@ def with_origin(inventory: Inventory, problem: Problem) -> Problem:
         return problem.variable in supplied and problem.variable not in inventory.given[host]
 
     if problem.hosts and all(map(is_supplied, problem.hosts)):
-        return dataclasses.replace(problem, value=f"{problem.value}, from {VARIABLE}")
+        return _name_origin(problem)
     return problem
 
 
@@ -52,7 +52,7 @@ def request(inventory: Inventory, host: str) -> ClusterDefaultsRequest | None:
     given = inventory.given[host]
     properties = written(owned.mapping(inventory, host, "spark_defaults"))
     fallbacks = {row.name: json.dumps(inventory.specs[row.name]["default"]) for row in recommended.VARIABLES if row.name not in given}
-    fallbacks |= {row.name: "not set" for row in recommended.PROPERTIES if row.name not in properties}
+    fallbacks |= {row.name: "default" for row in recommended.PROPERTIES if row.name not in properties}
     return ClusterDefaultsRequest(is_set=VARIABLE in given, record=recommended.record(inventory.values[host]), fallbacks=fallbacks)
 
 
@@ -83,6 +83,20 @@ def changes(needs: NeedsByHost, facts: FactsByHost) -> list[str]:
             if before != after:
                 lines[name] = f"{name}: {before} -> {after}"
     return list(lines.values())
+
+
+def with_origin_on_hosts(needs: NeedsByHost, problems: list[Problem]) -> list[Problem]:
+    """Do the same as `with_origin` for the problems of the host checks, which have only the masters' requests."""
+    supplied: set[str] = set()
+    for need in needs.values():
+        wanted = need["cluster_defaults"]
+        if wanted:
+            supplied |= _parse_record(wanted["record"]).keys() & wanted["fallbacks"].keys()
+    return [_name_origin(problem) if problem.variable in supplied else problem for problem in problems]
+
+
+def _name_origin(problem: Problem) -> Problem:
+    return dataclasses.replace(problem, value=f"{problem.value}, from {VARIABLE}")
 
 
 def _probed_masters(needs: NeedsByHost, facts: FactsByHost) -> dict[str, ClusterDefaultsRequest]:

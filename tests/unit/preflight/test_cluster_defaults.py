@@ -15,6 +15,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
     rules,
     security_switch,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem
 
 LINE = {"cluster_defaults": "0.6", "spark_daemons": "sparkd"}
 NO_LINE = {"spark_daemons": "sparkd"}
@@ -126,6 +127,12 @@ def test_a_first_deployment_without_the_line_gets_one_warning(secure):
     assert ("open" in problem.problem) != secure
 
 
+@pytest.mark.parametrize(("variables", "value"), [({}, "true, from cluster_defaults"), ({"spark_job_limits": True}, "true")])
+def test_a_host_problem_names_the_origin_of_a_recommended_value(variables, value):
+    problem = Problem(("spark84",), "spark_job_limits", "true", "The host cannot enforce limits.", "")
+    assert one(cluster_defaults.with_origin_on_hosts(needs(LINE | variables), [problem])).value == value
+
+
 def test_other_runs_get_no_warning():
     assert not list(cluster_defaults.evaluate(needs(LINE), new_hosts()))
     assert not list(cluster_defaults.evaluate(needs({"cluster_defaults": ""}), new_hosts()))
@@ -137,8 +144,8 @@ def test_adding_and_removing_the_line_lists_the_changes_except_explicit_settings
     explicit = {"cluster_secure": True, "zookeeper_init_limit": 7, "spark_defaults": {TRACKING: True}}
     added = cluster_defaults.changes(needs(LINE | explicit), deployed(NO_LINE | explicit))
     removed = cluster_defaults.changes(needs(NO_LINE | explicit), deployed(LINE | explicit))
-    assert {"zookeeper_sync_limit: 5 -> 10", "spark.dynamicAllocation.enabled: not set -> true"} <= set(added)
-    assert {"zookeeper_sync_limit: 10 -> 5", "spark.dynamicAllocation.enabled: true -> not set"} <= set(removed)
+    assert {"zookeeper_sync_limit: 5 -> 10", "spark.dynamicAllocation.enabled: default -> true"} <= set(added)
+    assert {"zookeeper_sync_limit: 10 -> 5", "spark.dynamicAllocation.enabled: true -> default"} <= set(removed)
     all_names = {row.name for row in (*recommended.VARIABLES, *recommended.PROPERTIES)}
     for lines in (added, removed):
         assert all_names - {line.partition(":")[0] for line in lines} == {"cluster_secure", "zookeeper_init_limit", TRACKING}
