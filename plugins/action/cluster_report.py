@@ -71,7 +71,7 @@ class ActionModule(DocumentedAction):
             else:
                 self._display.display(document)
         elif how == "table":
-            text, _newline, verdict = render(report).rpartition("\n")
+            text, _newline, verdict = runnable(render(report)).rpartition("\n")
             lines = [text, stringc(verdict, constants.COLOR_OK if report["healthy"] else constants.COLOR_ERROR)]
             if report["skipped_workers"]:
                 lines.append(stringc(reachability.summary(report["skipped_workers"]), constants.COLOR_ERROR))

@@ -53,3 +53,14 @@ def test_new_credentials_are_a_warning(tmp_path: Path, option: str, warns: bool)
     (tmp_path / "hosts.json").write_text(json.dumps({"spark_clients": {"hosts": {"fresh": fresh | {"cluster_secure": True}}}}))
     _, output = run(tmp_path / "hosts.json", ROOT / "playbooks/status.yml", "-e", option)
     assert "NOT HEALTHY" in output and ("client bundles" in output) == warns, output
+
+
+def test_the_login_commands_name_the_inventory(tmp_path: Path) -> None:
+    probe = {"master": {"status": "ALIVE", "web_url": "https://m:8080"}}
+    master = {"ansible_connection": "local", "__status_probe": {"probe": probe}}
+    (tmp_path / "hosts.json").write_text(json.dumps({"spark_masters": {"hosts": {"m": master}}}))
+    cluster = {"name": "c", "daemons": "sparkd", "spark_version": "4.3.0", "recovery_mode": "NONE", "master_url": "spark://m:7077"}
+    report = {"cluster_report": {"cluster": cluster | {"secure": True, "password_file": "/password"}, "must_be_healthy": False}}
+    (tmp_path / "play.yml").write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": [report]}]))
+    _, output = run(tmp_path / "hosts.json", tmp_path / "play.yml")
+    assert f"Password: ansible -i {tmp_path}/hosts.json m -b -a 'cat /password'" in output
