@@ -31,7 +31,10 @@ def describe_rejection(stderr: str, ignored: Collection[tuple[str, int]] = ()) -
     allowed = {(public_url(url).rstrip("/"), status) for url, status in ignored}
     for url, status in _find_rejections(stderr):
         if (url, status) not in allowed and not (status == 403 and _is_pytorch(url)):
-            return f"The index at {url} rejected the login (HTTP {status}). Put a valid login into the index's URL or ~/.netrc."
+            return (
+                f"The index at {url} rejected the login (HTTP {status}). Put a valid login into the index's URL or ~/.netrc. "
+                'If the index needs no login, see "Rejected logins" in docs/reference/project-builds.md.'
+            )
     return ""
 
 

@@ -16,7 +16,7 @@ from .platforms import Platform
 
 #: Seconds after which an unused file is deleted from the cache.
 RETENTION_S = 14 * 24 * 3600
-#: This number is part of every key. Entries from before it may have public packages that 0.5.0 selected after a rejected login.
+#: This part of every key invalidates the entries of 0.5.0, which may have public packages that were selected after a rejected login.
 _KEY_VERSION = 2
 
 

@@ -28,7 +28,7 @@ CAUSES = (
     ),
     (f"{NO_COMPILER}|built wheel .* is not compatible|mesonpy|maturin|scikit_build", f"A package has compiled code. {COMPILED}"),
     ("UnknownIssuer|invalid peer certificate", "The index's certificate is not trusted. Set PIP_CERT to the file with its CA."),
-    (f"401 Unauthorized|403 Forbidden|{NEEDS_LOGIN}", "The index rejected the request. Put its login into its URL or ~/.netrc."),
+    (f"401 Unauthorized|403 Forbidden|{NEEDS_LOGIN}", "The server rejected the request. Put its login into its URL or ~/.netrc."),
     ("Hash mismatch", "A file differs from its recorded hash. Check the index, or lock the project again."),
     (UNREACHABLE, "A download failed. Check the network and the URL."),
     ("Failed to build", "A package's source does not build. Correct it, or use a version that has a wheel for the workers."),
