@@ -54,6 +54,7 @@ class Workload:
 
     def expect_that_a_batch_runs(self, name):
         directory = self.lab.shared_directory(f"jobs/{name}")
-        self.submit("--wait", "--working-dir", ".", "--py", "load.py", "--", f"/srv/shared/jobs/{name}")
+        # --follow puts the log of a failed driver into the test report, which outlives the hosts.
+        self.submit("--follow", "--working-dir", ".", "--py", "load.py", "--", f"/srv/shared/jobs/{name}")
         lines = [line for path in directory.glob("rows/part-*") for line in path.read_text().splitlines()]
         assert sorted(json.loads(line)["value"] for line in lines) == list(range(100_000))
