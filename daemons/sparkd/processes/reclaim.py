@@ -13,7 +13,7 @@ from ..core.values import ProcessRef
 from . import control_dir, job_dirs, leftovers, scratch, temporary, trees, working_files
 from .files import Layout, owner_of
 from .launching import staging
-from .runs import run_directories
+from .runs import Run, run_directories
 
 log = logging.getLogger(__name__)
 
@@ -96,8 +96,17 @@ def _remove_leftovers(layout: Layout, ref: ProcessRef, launcher: str) -> None:
 
 
 def _never_started(attempt: Path, logs: Path) -> bool:
-    """Return whether a process certainly ended during its preparation. Without about.json, the control files may have been deleted."""
-    return (attempt / "about.json").exists() and not run_directories(attempt) and not any(map(working_files.is_kept, logs.iterdir()))
+    """Return whether a process's command certainly never ran."""
+    if not (attempt / "about.json").exists():  # The control files may have been deleted.
+        return False
+    log_files = list(filter(working_files.is_kept, logs.iterdir()))
+    runs = run_directories(attempt)
+    if not runs:
+        return not log_files
+    # The shim creates empty logs before it starts the command.
+    if any(path.lstat().st_size for path in log_files):
+        return False
+    return all(number == 1 and Run(control).never_started() for number, _, control in runs)
 
 
 @contextlib.contextmanager

@@ -216,6 +216,11 @@ class Run:
         """Return False if this object is monitoring a process whose started.json has been deleted."""
         return not self._watching or (self.control / "started.json").exists()
 
+    def never_started(self) -> bool:
+        """Return whether exit.json records that the command never ran. Raises OSError."""
+        ended = self._exit()
+        return ended is not None and ended.error_code == NEVER_STARTED
+
     def terminate(self) -> None:
         """Send SIGTERM to the shim (the command's parent process), which then terminates the command."""
         self._signal(signal.SIGTERM)

@@ -129,6 +129,14 @@ def test_unrecorded_files_are_deleted_only_if_the_driver_never_started(layout, c
     assert (logs / "job/file").exists() == kept
 
 
+@pytest.mark.parametrize(("run", "stdout", "kept"), [("1-1", "", False), ("1-1", "output", True), ("2-1", "", True)])
+def test_a_run_that_never_started_keeps_the_files_of_an_earlier_run(layout, run, stdout, kept):
+    logs = tree(layout.process("driver-1", 1), {"job/file": "", "stdout": stdout})
+    tree(layout.attempt(DRIVER), {"about.json": "{}", f"{run}/exit.json": '{"error_code": "never_started"}'})
+    reclaim.reclaim(layout, DRIVER, "")
+    assert (logs / "job/file").exists() == kept
+
+
 async def test_an_attempt_that_runs_again_starts_in_a_new_directory(job):
     tree(job, {"result": "first"})
     leftovers.remove("driver", str(job.parent))

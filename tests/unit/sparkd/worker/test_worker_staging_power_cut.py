@@ -40,7 +40,8 @@ def lose_unflushed_content(directory, flushed):
             os.truncate(path, 0)
 
 
-async def test_a_driver_that_never_started_gets_its_uploads_again(tmp_path, monkeypatch, flushed):
+@pytest.mark.parametrize("shim_started", [False, True])
+async def test_a_driver_that_never_started_gets_its_uploads_again(tmp_path, monkeypatch, flushed, shim_started):
     staged = asyncio.Event()
 
     async def block(_request):
@@ -56,6 +57,10 @@ async def test_a_driver_that_never_started_gets_its_uploads_again(tmp_path, monk
             await master.registered()
             master.launch(command("/bin/sh", "-c", PRINT_UPLOADS, uploads=UPLOADS))
             await until(staged.is_set)
+    if shim_started:  # The shim has opened the logs, but has not written started.json.
+        (launch_file,) = tmp_path.rglob("launch.json")
+        (launch_file.parent / "1-1").mkdir()
+        (logs / "stdout").touch()
     lose_unflushed_content(logs, flushed)
     async with working(worker_settings):
         await master.report("FINISHED")
