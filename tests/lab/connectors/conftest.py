@@ -1,4 +1,4 @@
-"""Fixtures of both connector scenarios. They need separate clusters, because the example's Spark version has no table formats."""
+"""Fixtures of both connector scenarios. They need separate clusters, because the example's Spark version has no Iceberg release."""
 
 import pytest
 

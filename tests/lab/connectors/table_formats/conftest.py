@@ -9,7 +9,7 @@ from ..data_services import GROUPS, VARIABLES, deploy_with_recipes
 @pytest.fixture(scope="package")
 def scenario():
     variables = {
-        # This version must get S3, although it has no table formats.
+        # This version must get S3, although it has no Iceberg release.
         "spark_extra_versions": ["4.3.0"],
         # After a power cut, one worker must hold a driver and two executors, whatever the size of this machine.
         "spark_worker_cores": 4,

@@ -135,7 +135,7 @@ def test_a_driver_on_the_laptop_gets_the_connectors_only_from_the_bundles_script
 
 
 @pytest.mark.parametrize("mode", ["client", "cluster"])
-def test_an_extra_spark_version_gets_s3_but_not_the_table_formats(lab, servers, jar, mode):
+def test_an_extra_spark_version_gets_s3_but_not_iceberg(lab, servers, jar, mode):
     (version,) = lab.scenario.variables["spark_extra_versions"]
     home, output = f"/opt/spark/spark-{version}", f"lake/data/extra-{mode}"
     command = ["env", f"SPARK_HOME={home}", "SPARK_CONF_DIR=/etc/spark", f"{home}/bin/spark-submit", "--deploy-mode", mode, *SMALL]
