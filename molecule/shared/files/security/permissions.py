@@ -13,7 +13,8 @@ PATTERNS = {
     "driver log": ["var/lib/spark/work/{driver}/*/std*"],
     "working file": ["var/lib/spark/work/{driver}/*/ready"],
     "executor log": ["var/lib/spark/work/app-*/*/std*"],
-    "executor scratch": ["var/lib/spark/local/executor-*/blockmgr-*"],
+    # The random part of the name has eight characters. A wider pattern would also match the directories of drivers.
+    "executor scratch": ["var/lib/spark/local/executor-????????/blockmgr-*"],
     "driver scratch": [
         "var/lib/spark/local/executor-driver-*/blockmgr-*",
         "var/lib/spark/local/blockmgr-*",
