@@ -27,6 +27,8 @@ CHECK_S = 0.2
 PROBES = 3
 #: The duration of one probe in seconds.
 PROBE_S = 0.5
+#: A probe that takes longer does not count, because this master was paused and the host may have returned in the meantime.
+STALE_PROBE_S = 2 * PROBE_S
 
 
 class SilentHosts:
@@ -74,7 +76,12 @@ class SilentHosts:
 
 
 async def _misses_every_probe(address: str, port: int) -> bool:
-    for _ in range(PROBES):
+    loop = asyncio.get_running_loop()
+    missed = 0
+    while missed < PROBES:
+        sent_s = loop.time()
         if not await is_unreachable(address, port, PROBE_S):
             return False
+        if loop.time() - sent_s <= STALE_PROBE_S:
+            missed += 1
     return True

@@ -43,6 +43,18 @@ async def test_a_host_that_answers_only_the_last_probe_keeps_its_executors():
     assert (leader.events, leader.silent) == ([], {})
 
 
+@pytest.mark.parametrize("still_unreachable", [False, True])
+async def test_a_leader_that_was_paused_during_the_last_probe_repeats_it(monkeypatch, still_unreachable):
+    leader = Leader()
+    loop = asyncio.get_running_loop()
+    real_time = loop.time
+    leader.probe.side_effect = [True, True, True, still_unreachable]
+    monkeypatch.setattr(loop, "time", lambda: real_time() + (2 if leader.probe.await_count >= 3 else 0))
+    await leader.check()
+    assert leader.probe.await_count == 4
+    assert bool(leader.events) == still_unreachable
+
+
 async def test_a_worker_that_connects_during_the_probes_keeps_its_executors():
     leader = Leader()
 
