@@ -96,7 +96,7 @@ def _remove_leftovers(layout: Layout, ref: ProcessRef, launcher: str) -> None:
 
 
 def _never_started(attempt: Path, logs: Path) -> bool:
-    """Return whether a process's command certainly never ran."""
+    """Return whether the control files and the logs show that a process's command never ran."""
     if not (attempt / "about.json").exists():  # The control files may have been deleted.
         return False
     log_files = list(filter(working_files.is_kept, logs.iterdir()))
