@@ -61,15 +61,13 @@ def test_a_stale_master_leads_last_and_rejects_the_old_key(zookeeper_jars, tmp_p
         def elections():
             return sum(count(cluster, master, "elected") for master in stale)
 
-        # Each stale master hands over at most once, and then one of them stays the leader.
-        expected = elections() + (2 if recovery == "zookeeper" else 3)
+        # A master counts as stale only after its first election, so the first stale leader hands over to the second.
+        expected = elections() + 2
         cluster.stop(current.name)
         until(lambda: elections() >= expected, TIMEOUT_S)
         leader = until(lambda: next((master for master in stale if responds(cluster, master.web, "/leader")), None), TIMEOUT_S)
         assert responds(cluster, leader.rest, "/sparkd/v1/drivers", 403)
 
         start(cluster, current, "/readyz")
-        if recovery == "filesystem":
-            cluster.stop(leader.name)
         until(lambda: responds(cluster, current.web, "/leader"), TIMEOUT_S)
         assert elections() <= expected + 2

@@ -4,6 +4,7 @@
     cluster    The cluster id and epoch floor.
     epoch      The last epoch number, incremented under the lock.
     leader     The leader's address, for standbys. Rewritten every second.
+    successor  An empty file with which a standby requests the lock from a stale leader. Each election deletes it.
     records/<kind>/<id>, journal-<epoch>-<n>, set-aside/   See directory.py.
 
 All masters must use the same directory, on a file system with working locks (a local disk on one host, or NFSv4). Masters that use separate
@@ -78,7 +79,8 @@ class FilesystemEngine(LeasedEngine[Term]):
         self._saw_lock_held = False
         self._checked = False
         self._stale = False
-        self._yielded = False  # True if this master has released the lock because it is stale, and no other master has kept the lock.
+        self._successor_file = self.path / "successor"
+        self._successor_waits = False
         self._markers: set[str] = set()
         self._commits = self._beats = 0
         self._last_commit_ms = 0.0
@@ -254,12 +256,8 @@ class FilesystemEngine(LeasedEngine[Term]):
                         self._begin(Term(elected), sent, lease.length(SESSION_S))
                         self._led_by(self._me)
                     elif self.clock() - polled_at >= 0.5 and not self._stopped.is_set():
-                        self._yielded = False
                         polled_at = self.clock()
-                        found = await worker.run(lambda: read_leader(self.path))
-                        self._led_by(found[0] if found else None)
-                elif self._stale and not self._yielded:
-                    await self._yield_lock(worker)
+                        await self._follow_leader(worker)
                 else:
                     job = asyncio.ensure_future(worker.run(partial(self._heartbeat, term.epoch)))
                     while not job.done() and self._term is term:
@@ -269,6 +267,7 @@ class FilesystemEngine(LeasedEngine[Term]):
                         self._lost_lock(term)
                     elif self._term is term:
                         self._extend_lease(sent, lease.length(SESSION_S))
+                        await self._yield_if_stale(worker)
                 self._problem = ""
             except Misconfigured as error:
                 self._misconfigured(error)
@@ -282,10 +281,19 @@ class FilesystemEngine(LeasedEngine[Term]):
             await wait_until_set(self._stopped, POLL_S if self._term is None else BEAT_S * 0.5)
             self._suspend_when_due()
 
-    async def _yield_lock(self, worker: files.IoThread) -> None:
-        """Release the lock for YIELD_S seconds. This engine has no list of the standbys, so it cannot check first whether one exists."""
-        self._yielded = True
-        self._depose("this master missed a key rotation")
+    async def _follow_leader(self, worker: files.IoThread) -> None:
+        """Read the leader file as a standby, and request the lock if only the leader is stale."""
+        found = await worker.run(partial(read_leader, self.path))
+        leader = found[0] if found else None
+        self._led_by(leader)
+        if leader is not None and leader.stale and not self._stale:
+            await worker.run(self._successor_file.touch)
+
+    async def _yield_if_stale(self, worker: files.IoThread) -> None:
+        """Release the lock for YIELD_S seconds if this leader is stale and a standby has requested the lock."""
+        if not self._successor_waits:
+            return
+        self._depose("this master missed a key rotation, and another master can lead")
         self._led_by(None)
         await worker.run(partial(self._release, led=True))
         await wait_until_set(self._stopped, YIELD_S)
@@ -306,6 +314,7 @@ class FilesystemEngine(LeasedEngine[Term]):
             if not self._saw_lock_held and not self._checked:
                 self._check_no_other_leader()
             self._checked = True
+            self._successor_file.unlink(missing_ok=True)
             epoch = self.counter.advance()
             self._write_leader()
         except BaseException:
@@ -346,6 +355,7 @@ class FilesystemEngine(LeasedEngine[Term]):
         """Verify the lock and epoch, refresh the leader file, and start or finish a checkpoint. Return False if leadership is lost."""
         if not self.counter.still(epoch):
             return False
+        self._successor_waits = self._stale and self._successor_file.exists()
         self._beats += 1
         if self._beats % 2 == 0:
             try:
@@ -376,6 +386,8 @@ class FilesystemEngine(LeasedEngine[Term]):
     def _write_leader(self) -> None:
         me = self._me
         fields = {"host": me.host, "port": me.port, "web_ui": me.web_ui, "rest": me.rest, "owner": self._identity(), "beat": self._beats}
+        if self._stale:
+            fields["stale"] = True
         files.replace(self.path / "leader", json.dumps(fields).encode() + b"\n", durable=False)
 
 
@@ -393,4 +405,4 @@ def read_leader(path: Path) -> tuple[MasterAddress, str, int] | None:
         return None
     if not all(isinstance(text, str) for text in (host, web_ui, rest, owner)) or not isinstance(port, int) or not isinstance(beat, int):
         return None
-    return MasterAddress(host, port, web_ui, rest), owner, beat
+    return MasterAddress(host, port, web_ui, rest, stale=value.get("stale") is True), owner, beat

@@ -228,6 +228,44 @@ async def test_a_master_takes_over_from_a_recently_dead_host(tmp_path: Path, mon
     assert not (tmp_path / "leader").exists(), "a leader that stops must delete the leader file"
 
 
+async def wait_for_heartbeats(path: Path) -> None:
+    """Wait for enough heartbeats that a standby has read the leader file and the leader has checked for a successor."""
+
+    def beats() -> int:
+        found = filesystem.read_leader(path)
+        assert found is not None, "the leader released the lock"
+        return found[2]
+
+    first = beats()
+    await until(lambda: beats() >= first + 4, "the leader rewrites the leader file")
+
+
+async def test_a_stale_leader_hands_over_only_to_a_current_standby(tmp_path: Path) -> None:
+    a = await lead(tmp_path)
+    b = await join(tmp_path, "b")
+    a.engine.set_stale(True)
+    b.engine.set_stale(True)
+    await wait_for_heartbeats(tmp_path)
+    assert (a.names(), b.names()) == (["elected"], [])
+
+    current = await join(tmp_path, "current")
+    await current.wait_for("elected")
+    await wait_for_heartbeats(tmp_path)
+    assert current.names() == ["elected"]
+    for master in (a, b, current):
+        await master.engine.close()
+
+
+async def test_a_stale_leader_returns_once_if_its_successor_has_stopped(tmp_path: Path) -> None:
+    a = await lead(tmp_path)
+    (tmp_path / "successor").touch()
+    a.engine.set_stale(True)
+    await a.wait_for("elected", times=2)
+    await wait_for_heartbeats(tmp_path)
+    assert a.names() == ["elected", "deposed", "elected"]
+    await a.engine.close()
+
+
 CHILD = """
 import asyncio, sys
 from pathlib import Path
