@@ -117,10 +117,11 @@ def stale_bridges(interfaces: Iterable[Mapping[str, Any]], subnet: str, in_use: 
     ]
 
 
-def judge(container: Mapping[str, Any] | None, name: str, lab: str, spec: str) -> tuple[str, str]:
+def judge(container: Mapping[str, Any] | None, name: str, lab: str, *specs: str) -> tuple[str, str]:
     """Return the action for a lab host (create, recreate, start, unpause or probe) and the reason.
 
     :param container: the output of `podman container inspect`, or None if the container does not exist.
+    :param specs: the fingerprints of the definitions that an existing container may have.
     :raises LabError: the container does not belong to this lab.
     """
     if container is None:
@@ -133,7 +134,7 @@ def judge(container: Mapping[str, Any] | None, name: str, lab: str, spec: str) -
             f"{f'the lab {owner!r} (lab_name)' if owner else 'something else'}. "
             f"Rename the host in the inventory, or remove the container: podman rm -f {name}"
         )
-    if labels.get(LABEL_SPEC) != spec:
+    if labels.get(LABEL_SPEC) not in specs:
         return "recreate", "its image or definition changed"
     status = str(container["State"]["Status"])
     if status == "running":

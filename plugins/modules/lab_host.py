@@ -74,7 +74,7 @@ options:
     type: float
     default: 0
   limits:
-    description: Let systemd in the host enforce limits if this machine has cgroup v1.
+    description: Recreate a container of an older release if its systemd cannot enforce limits, which is possible with cgroup v1.
     type: bool
     default: false
   user:
@@ -135,8 +135,8 @@ exec "$0"
 """
 
 
-def definition(module: AnsibleModule, podman: Podman) -> list[str]:
-    """Return the arguments of `podman run`."""
+def definition(module: AnsibleModule, podman: Podman, *, writable_cgroups: bool = True) -> list[str]:
+    """Return the arguments of `podman run`. With cgroup v1, systemd needs `writable_cgroups` to apply limits and CPU weights."""
     p = module.params
     machine = json.loads(podman("info", "--format", "json"))["host"]
     version = str(machine["cgroupVersion"])
@@ -160,7 +160,7 @@ def definition(module: AnsibleModule, podman: Podman) -> list[str]:
         args += ["--network-alias", alias]
     for volume in p["volumes"]:
         args += ["--volume", volume]
-    if p["limits"] and version == "v1":
+    if writable_cgroups and version == "v1":
         args += ["--entrypoint", json.dumps(["/bin/sh", "-c", WRITABLE_CGROUPS])]
     if p["memory"]:
         args += ["--memory", p["memory"]]
@@ -204,7 +204,9 @@ def ensure(module: AnsibleModule, podman: Podman) -> tuple[bool, str]:
     mounted = sources(p["name"], p["volumes"])
     args = definition(module, podman)
     spec = fingerprint(args, p["image"])
-    action, reason = judge(podman.inspect("container", p["name"]), p["name"], p["lab"], spec)
+    # Older releases made the cgroups writable only for job limits. Such a container is kept, because recreating it deletes its data.
+    older_spec = fingerprint(definition(module, podman, writable_cgroups=p["limits"]), p["image"])
+    action, reason = judge(podman.inspect("container", p["name"]), p["name"], p["lab"], spec, older_spec)
     if action == "probe":
         # After the controller has lost power, podman may report a dead container as running.
         if podman.ok("exec", p["name"], "true"):
