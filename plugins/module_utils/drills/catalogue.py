@@ -532,7 +532,7 @@ _ALL: tuple[Drill, ...] = (
         bounds={
             # These times are measured from when the ZooKeeper quorum is back. Each master checks ZooKeeper once per second and opens a new
             # session. The cluster state is then written back to ZooKeeper from the masters' own copies.
-            SPARKD: {"max_led_again_s": 15, "max_first_submission_s": 17, "max_workers_back_s": 18},
+            SPARKD: {"max_led_again_s": 5, "max_first_submission_s": 7, "max_workers_back_s": 8},
         },
         ends=ANYBODY,
         changes=(0, 1),

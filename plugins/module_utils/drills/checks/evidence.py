@@ -21,6 +21,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.observations i
 OTHER, SAME, ANYBODY, NOBODY = "other", "same", "anybody", "nobody"
 #: Matches the names of faults that do not kill executors or drivers, even on a host that runs a worker.
 NOT_OF_WORKERS = re.compile(r"(kill|stop|restart|down|hang|slow)-(master|zookeeper)-|disk-full-|rolling-")
+#: Matches the names of faults that target a ZooKeeper server.
+OF_ZOOKEEPER = re.compile(r"[a-z]+-zookeeper-|lost-data-")
 
 
 @dataclass(frozen=True)
@@ -161,7 +163,7 @@ class Facts:
         """
         course = self.recorded.course
         first = min(map(course.undone_at, course.undone), default=None)
-        hit = any("-zookeeper-" in fault.name for fault in course.faults)
+        hit = any(OF_ZOOKEEPER.match(fault.name) for fault in course.faults)
         again = self.no_leader[1] if self.no_leader else None
         back = None if self.fault_at is None or not hit else quorum_back(self.history, self.fault_at, again)
         return first if first is None or back is None else max(first, back)

@@ -353,14 +353,15 @@ def test_missing_or_late_leader_after_an_outage_fails(masters: dict[str, Respond
     assert "no fault was rolled back" in Drill().check("led_again").why
 
 
-def test_recovery_is_timed_from_the_return_of_the_quorum() -> None:
+@pytest.mark.parametrize("fault", ["down-zookeeper-x", "lost-data-x"])
+def test_recovery_is_timed_from_the_return_of_the_quorum(fault: str) -> None:
     """ZooKeeper's startup time does not count against the masters."""
     away = {name: (lambda at: None if 20 <= at < 35.8 else "follower") for name in "xy"}
     drill = outage()
     drill.plan["servers"] = ["x", "y", "z"]
     drill.observe({**away, "z": lambda _at: "leader"}, a=lambda at: leads() if at < 20.2 or at >= 36 else STANDBY, b=lambda _at: STANDBY)
     assert value(drill, "led_again") == pytest.approx(1.01, abs=0.001), "no fault was of the servers: they were slow to answer"
-    lost = [step("fault", "down-zookeeper-x", "x", 20.0), step("undo", "down-zookeeper-x", "x", 35.0)]
+    lost = [step("fault", fault, "x", 20.0), step("undo", fault, "x", 35.0)]
     drill.have(steps=[begin(), *lost, *healed("a", "b", "x")])
     assert value(drill, "led_again") == pytest.approx(0.21, abs=0.001)
 
