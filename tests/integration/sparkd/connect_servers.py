@@ -54,6 +54,7 @@ def render(template: str, **variables: Any) -> str:
     """Render a file from templates/."""
     engine = jinja2.Environment(loader=jinja2.FileSystemLoader(ROOT / "templates"), trim_blocks=True, keep_trailing_newline=True)  # noqa: S701
     engine.filters["quote"] = lambda value: shlex.quote(str(value))
+    engine.filters["to_json"] = json.dumps
     engine.filters["urlsplit"] = split_url
     return engine.get_template(template).render(cluster_name="test", **variables)
 

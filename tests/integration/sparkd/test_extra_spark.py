@@ -49,12 +49,10 @@ print(json.dumps({"rows": rows.collect(), "properties": dict(spark.sparkContext.
 @pytest.fixture
 def python(tmp_path: Path) -> Path:
     """Python 3.12 with only the recommended packages. The virtual environment hides conda's setuptools."""
-    base = shutil.which("python3.12")
-    if not base:
-        micromamba = shutil.which("micromamba") or pytest.skip("needs python3.12 or micromamba in PATH")
-        subprocess.run([micromamba, "create", "-qy", "-p", tmp_path / "conda", "-c", "conda-forge", "python=3.12"], check=True)
-        base = str(tmp_path / "conda/bin/python3.12")
-    subprocess.run([base, "-m", "venv", "--without-pip", tmp_path / "venv"], check=True)
+    # A python3.12 in PATH is not used, because it may be a pyenv shim that does not start.
+    micromamba = shutil.which("micromamba") or pytest.skip("needs micromamba in PATH")
+    subprocess.run([micromamba, "create", "-qy", "-p", tmp_path / "conda", "-c", "conda-forge", "python=3.12"], check=True)
+    subprocess.run([tmp_path / "conda/bin/python3.12", "-m", "venv", "--without-pip", tmp_path / "venv"], check=True)
     interpreter = tmp_path / "venv/bin/python3"
     variables = {"cluster_defaults": "0.6", "spark_version": "4.3.0", "spark_extra_versions": ["3.5.9"]}
     packages = recommended.select(recommended.VARIABLES, variables)["spark_python_packages"]
