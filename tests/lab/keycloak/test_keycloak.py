@@ -26,7 +26,7 @@ def test_a_user_without_a_role_is_rejected(site):
 
 def test_the_proxy_logs_why_it_rejects_an_unverified_address(site):
     _, response = site.log_in("unverified")
-    assert response.status in (403, 500)  # oauth2-proxy 7.15.1 responds with 500, and 7.15.6 with 403.
+    assert response.status == 403, "this test needs the manual's version of oauth2-proxy; older versions respond with 500"
     assert "isn't verified" in (site.directory / "proxy.log").read_text()
     assert "email_verified" in site.sparkd(site.id_token("unverified"), "list").stderr
 
