@@ -53,13 +53,15 @@ def installations(tmp_path_factory):
         postgresql(directory / "postgresql.log", "127.0.0.1", password, databases) as database,
     ):
         patch.setenv("JAVA_TOOL_OPTIONS", QUICK, prepend=" ")
-        catalog = recipes(["One catalog"], s3, {"db.example.com": database})["spark_defaults"]
+        catalog_recipe = recipes(["One catalog"], s3, {"db.example.com": database})
+        catalog = catalog_recipe["spark_defaults"]
         catalog["spark.hadoop.javax.jdo.option.ConnectionPassword"] = password
 
         def get(version):
             if version not in installed:
                 headings = ["S3", "Delta Lake"] if version == "4.3.0" else ["S3", "Iceberg", "Delta Lake"]
                 variables = recipes(headings, s3, {"db.example.com": database})
+                variables["spark_connectors"] += catalog_recipe["spark_connectors"]
                 variables |= {"spark_version": version, "vault_catalog_password": password}
                 installed[version] = Spark(version, install(tmp_path_factory.mktemp("spark"), variables), s3, catalog)
             return installed[version]
