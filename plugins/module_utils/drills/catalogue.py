@@ -202,13 +202,10 @@ _SERVER_LOST: Mapping[str, Bounds] = {APACHE: _back(30, 20, 25)}
 #: Thresholds for a worker restart, measured from the start of its systemd unit. An Apache worker must also start a JVM and launch new
 #: executors.
 _WORKER_AGAIN: Mapping[str, Bounds] = {SPARKD: _back(10), APACHE: _back(60, 30, 40)}
-#: The time until a spark-shell has a new executor after its sparkd worker was killed. Executors can outlive that worker, and the host still
-#: responds, so the leader replaces them only after the worker timeout.
-_EXECUTOR_REPLACED = _timeouts(1, _NEW_EXECUTOR_S[SPARKD])
 #: Thresholds for killing a worker together with its executors. The kernel resets the executors' connections, so Spark detects the loss
 #: without waiting for a timeout. The remaining executors then recompute the lost data.
 _WORKER_LOST: Mapping[str, Bounds] = {
-    SPARKD: _back(10, _RECOMPUTE_S[SPARKD], _EXECUTOR_REPLACED),
+    SPARKD: _back(10, _RECOMPUTE_S[SPARKD], _NEW_EXECUTOR_S[SPARKD]),
     APACHE: _back(60, _RECOMPUTE_S[APACHE], _NEW_EXECUTOR_S[APACHE]),
 }
 #: Limits for the failover, the first submission and the workers' return when a host with a worker and a ZooKeeper server is lost.
@@ -684,8 +681,7 @@ _ALL: tuple[Drill, ...] = (
         steps_workers.leader_and_worker_loss,
         (*_FAILOVER, "work_moved"),
         bounds={
-            # The worker timeout starts again at the failover.
-            SPARKD: {**_WORKER_LOST[SPARKD], "max_shell_answer_s": Timeout(0, failovers=1) + _EXECUTOR_REPLACED},
+            SPARKD: _WORKER_LOST[SPARKD],
             # The new leader waits for the dead worker for spark_recovery_timeout_s (10 s), or spark_worker_timeout_s on Spark 3.5.
             APACHE: _failover(15, 45, 60, job_stall=40, shell_answer=50),
         },

@@ -89,15 +89,6 @@ def test_only_the_silence_timeout_overlaps_the_failover(failover: int, silence: 
     assert effective_bounds(thresholds, settings, {})["max_lost_tasks_s"] == detection + 4
 
 
-@pytest.mark.parametrize(
-    ("drill", "daemons", "seconds"),
-    [("worker_kill", "sparkd", 60 + 30), ("leader_and_worker_loss", "sparkd", 2 + 60 + 30), ("worker_kill", "apache", 40)],
-)
-def test_a_shell_may_wait_until_a_killed_workers_executors_are_replaced(drill: str, daemons: str, seconds: int) -> None:
-    settings = TIMEOUTS | {"failover_s": 2, "worker_timeout_s": 60}
-    assert effective_bounds(bounds(DRILLS[drill], daemons), settings, {})["max_shell_answer_s"] == seconds
-
-
 def test_the_failover_time_comes_from_the_recording() -> None:
     drill = Drill()
     assert recorded_settings(drill.plan, drill.recorded())["failover_s"] == pytest.approx(LEADS - KILL, abs=0.1)
