@@ -429,7 +429,7 @@ def reconcile(cluster: ClusterState, worker: Worker, reported: set[ProcessRef], 
             continue
         worker.release(ref)
         touched[executor.app_id] = application = cluster.applications[executor.app_id]
-        _lose(cluster, application, executor, now, f"worker {worker.id} no longer reports it")
+        lose_executor(cluster, application, executor, now, f"worker {worker.id} no longer reports it")
     for application in touched.values():
         sync_demands(cluster, application)
 
@@ -438,7 +438,7 @@ def withhold(cluster: ClusterState, worker: Worker, ref: ProcessRef, now: Now, w
     """Mark an executor whose launch command was not sent as lost."""
     if (executor := executor_at(cluster, ref, worker)) is not None:
         application = cluster.applications[executor.app_id]
-        _lose(cluster, application, executor, now, why)
+        lose_executor(cluster, application, executor, now, why)
         sync_demands(cluster, application)
 
 
@@ -455,7 +455,7 @@ def lose_worker(cluster: ClusterState, worker: Worker, now: Now, cause: str) -> 
         executor = executor_at(cluster, ref, worker) if ref.kind == "executor" else None
         if executor is not None:
             touched[executor.app_id] = application = cluster.applications[executor.app_id]
-            _lose(cluster, application, executor, now, cause)
+            lose_executor(cluster, application, executor, now, cause)
     for application in touched.values():
         sync_demands(cluster, application)
 
@@ -470,12 +470,15 @@ def check_orphans(cluster: ClusterState, now: Now) -> None:
     for application in cluster.applications.values():
         orphans = [one for one in application.executors.values() if one.worker_id in gone or one.worker_id not in cluster.workers]
         for executor in orphans:
-            _lose(cluster, application, executor, now, f"worker {executor.worker_id} is dead or unknown to this leader")
+            lose_executor(cluster, application, executor, now, f"worker {executor.worker_id} is dead or unknown to this leader")
         if orphans:
             sync_demands(cluster, application)
 
 
-def _lose(cluster: ClusterState, application: Application, executor: Executor, now: Now, cause: str) -> None:
+def lose_executor(
+    cluster: ClusterState, application: Application, executor: Executor, now: Now, cause: str, keep_host_data: bool = False
+) -> None:
+    """Mark an executor as lost. Unless `keep_host_data` is true, its driver also discards the other shuffle data on that host."""
     _end(cluster, application, executor, ExecutorEvent.LOST, now, None, cause)
     cluster.effect(
         NotifyApplication(
@@ -485,7 +488,7 @@ def _lose(cluster: ClusterState, application: Application, executor: Executor, n
             executor.worker_id,
             state="LOST",
             message=cause,
-            host=host_of(cluster, executor),
+            host="" if keep_host_data else host_of(cluster, executor),
         )
     )
 

@@ -19,6 +19,7 @@ from . import (
     recovery,
     revocations,
     stale_restore,
+    unreported_exits,
     waiting,
     workers,
 )
@@ -106,6 +107,8 @@ class Cluster:
                 applications.confirm(state, event, now)
             case events.ApplicationUnreachable():
                 applications.unreachable(state, event)
+            case events.ExecutorInactive():
+                unreported_exits.replace_executor(state, event, now)
             case events.ApplicationLine():
                 applications.set_spark_version(state, event)
             case events.UnregisterApplication():
@@ -178,6 +181,10 @@ class Cluster:
         return min((due for due in times if due is not None), default=None)
 
     # --- views
+
+    def executors_to_check(self, now: Now) -> dict[str, list[int]]:
+        """Return the ids of the executors whose state only their driver can report, by application id."""
+        return unreported_exits.executors_to_check(self._state, now)
 
     def application_at(self, address: str) -> Application | None:
         """Return the active application of the driver at host:port. The address must be `scoped` to the owner."""

@@ -156,6 +156,14 @@ class ApplicationUnreachable:
 
 
 @dataclass(frozen=True, slots=True)
+class ExecutorInactive:
+    """An application's driver has reported that an executor on a disconnected worker can get no tasks."""
+
+    app_id: str
+    executor_id: int
+
+
+@dataclass(frozen=True, slots=True)
 class ApplicationLine:
     """The master has determined an application's Spark minor version (`line`). The registration had matched several versions."""
 
@@ -223,6 +231,7 @@ Event = (
     | RegisterApplication
     | ApplicationConfirmed
     | ApplicationUnreachable
+    | ExecutorInactive
     | ApplicationLine
     | UnregisterApplication
     | RequestExecutors

@@ -459,6 +459,11 @@ class Applications:
 
     # DriverLink objects, each of which groups the connections of one driver
 
+    def driver_connection(self, app_id: str) -> Peer | None:
+        """Return the connection on which an application's driver registered or acknowledged this leader."""
+        link = self._of.get(app_id)
+        return link.owner if link is not None else None
+
     def _at(self, address: str) -> Application | None:
         """Return the active application of the driver at an address, which is scoped to the owner."""
         cluster = self._port.in_memory()

@@ -22,10 +22,12 @@ from ..rpc.spark.keyring import Keyring
 from ..rpc.suid.lines import SparkVersions
 from ..settings import SparkAuth
 from ..util.log_limit import LogLimit
+from ..util.tasks import restart_on_error
 from . import permissions
 from .applications import Applications
 from .auth_secret import registration_without_secret
 from .clients import Clients
+from .executor_checks import ExecutorChecks
 from .interface import FromWorker, GatewayEnv, GatewayMaster
 from .workers import ApacheWorkers
 
@@ -58,7 +60,7 @@ class Gateway:
         await self._spark.serve(reader, writer, first)
 
     async def bound(self, port: int) -> None:
-        """Record the port that the master listens on, and load the serialVersionUIDs of the installed Spark releases.
+        """Record the master's port, load the serialVersionUIDs of the installed Spark releases, and start the executor checks.
 
         Releases for which sparkd has no bundled data are read before any request is served.
         """
@@ -68,6 +70,8 @@ class Gateway:
             # with an unknown serialVersionUID arrives, and that read would block the event loop.
             self._env.spawn(asyncio.to_thread(self._env.lines.complete))
         self._spark.me = sm.Address(self._port.address().host, port)
+        checks = ExecutorChecks(self._port, self.applications.driver_connection)
+        self._env.spawn(restart_on_error(checks.run))
 
     async def close(self) -> None:
         """Cancel all tasks and close all connections."""

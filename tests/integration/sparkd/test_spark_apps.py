@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 import subprocess
 import time
 from collections.abc import Iterator
@@ -91,6 +92,37 @@ def test_an_application_survives_the_loss_of_the_only_master_in_its_url(
     assert "Executor updated" not in application.log.read_text().partition("Master has changed")[2]
     assert application.stop() == 0
     until(lambda: row(cluster, app_id)["state"] == "FINISHED", MARGIN_S, lambda: str(row(cluster, app_id)))
+
+
+@pytest.mark.parametrize("cluster", ["600"], ids=["long_timeout"], indirect=True)
+def test_an_executor_that_dies_without_its_worker_is_replaced_before_the_worker_timeout(home, cluster, tmp_path, applications):
+    cluster.wait_alive(workers=2)
+    application = Application(home, tmp_path / "orphans", cluster.master_url, {"spark.cores.max": "2"})
+    applications.append(application)
+    app_id = application.wait()
+
+    def executor_daemons():
+        """Return the process id of each working executor's pyspark.daemon."""
+        return set(application.do("steady", 8, 0.2)["executors"])
+
+    until(lambda: len(executor_daemons()) == 2, MARGIN_S, application.output)
+    victim, survivor = executor_daemons()
+    victim_jvm = int(Path(f"/proc/{victim}/stat").read_text().rpartition(")")[2].split()[1])
+    workers = ("worker-1", "worker-2")
+    for worker in workers:
+        cluster.kill(worker, restart=False)
+    try:
+        os.kill(victim_jvm, signal.SIGKILL)
+        until(lambda: "the driver reports the executor as inactive" in application.log.read_text(), MARGIN_S, application.output)
+        assert executor_daemons() == {survivor}
+        assert row(cluster, app_id)["executors"] == 1
+    finally:
+        for worker in workers:
+            cluster.start_one(worker)
+        cluster.wait_alive(workers=2)
+    until(lambda: executor_daemons() > {survivor}, MARGIN_S, application.output)
+    assert application.do("words") == {"a": 600, "rose": 600, "is": 400}
+    assert application.stop() == 0
 
 
 @pytest.mark.interop

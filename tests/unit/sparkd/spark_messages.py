@@ -62,6 +62,7 @@ ALL: tuple[Message | bool, ...] = (
     m.ExecutorUpdated(1, "FAILED", None, -9),
     m.ApplicationRemoved("FAILED"),
     m.WorkerRemoved("w", "127.0.0.1", "Not receiving heartbeat"),
+    m.IsExecutorAlive("7"),
     m.RequestSubmitDriver(DRIVER),
     m.SubmitDriverResponse(MASTER, True, "driver-1", "Driver successfully submitted as driver-1"),
     m.RequestKillDriver("driver-1"),

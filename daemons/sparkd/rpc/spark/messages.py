@@ -331,6 +331,14 @@ class WorkerRemoved:
     message: str
 
 
+@dataclass(frozen=True, slots=True)
+class IsExecutorAlive:
+    """A request to a driver's scheduler. The response is true if the executor has registered and can still get tasks."""
+
+    java: ClassVar[str] = "org.apache.spark.scheduler.cluster.CoarseGrainedClusterMessages$IsExecutorAlive"
+    executor_id: str
+
+
 # --- spark-submit in cluster mode, which sends each request to every master
 
 
@@ -446,6 +454,7 @@ Message = (
     | ExecutorUpdated
     | ApplicationRemoved
     | WorkerRemoved
+    | IsExecutorAlive
     | RequestSubmitDriver
     | SubmitDriverResponse
     | RequestKillDriver

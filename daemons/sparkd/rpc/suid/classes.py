@@ -42,6 +42,7 @@ SPARK = tuple(
         "resource.ResourceRequirement",
         "resource.TaskResourceProfile",
         "resource.TaskResourceRequest",
+        "scheduler.cluster.CoarseGrainedClusterMessages$IsExecutorAlive",
     )
 )
 

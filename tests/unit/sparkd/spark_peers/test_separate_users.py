@@ -109,8 +109,8 @@ DENIED = """
     WorkerSchedulerStateResponse WorkerLatestState Heartbeat WorkerDecommissioning RegisteredWorker RegisterWorkerFailed MasterInStandby
     ReconnectWorker LaunchExecutor LaunchDriver KillExecutor KillDriver ApplicationFinished DecommissionWorker MasterChanged
     RegisteredApplication ExecutorAdded ExecutorUpdated ApplicationRemoved WorkerRemoved SubmitDriverResponse KillDriverResponse
-    DriverStatusResponse RequestKillAllDrivers KillAllDriversResponse RequestClearCompletedDriversAndApps CheckExistence
-""".split()  # noqa: SIM905 A list would take 33 lines.
+    DriverStatusResponse RequestKillAllDrivers KillAllDriversResponse RequestClearCompletedDriversAndApps CheckExistence IsExecutorAlive
+""".split()  # noqa: SIM905 A list would take one line for each name.
 
 
 async def test_no_message_of_another_user_has_an_effect(harness: GatewayHarness, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:

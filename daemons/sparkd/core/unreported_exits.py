@@ -1,0 +1,52 @@
+"""Replaces executors that exit while their worker is disconnected. No I/O.
+
+Executors survive a worker's crash, so a lost connection to the worker proves nothing about them. Each executor is also connected to its
+driver, which detects the exit immediately. spark_peers/executor_checks.py therefore queries the drivers.
+"""
+
+from __future__ import annotations
+
+from . import applications
+from .backoff import is_stable
+from .entities import Executor
+from .events import ExecutorInactive
+from .state import ClusterState
+from .states import ExecutorState, WorkerState
+from .values import Now
+
+#: Seconds after its last heartbeat in which a worker can restart and report an exit itself. Only the worker's report has the exit code.
+WORKER_RESTART_S = 5.0
+
+
+def executors_to_check(cluster: ClusterState, now: Now) -> dict[str, list[int]]:
+    """Return the ids of the executors whose state only their driver can report, by application id."""
+    executor_ids: dict[str, list[int]] = {}
+    for worker in cluster.workers.values():
+        if worker.state is not WorkerState.UNKNOWN:
+            continue
+        for ref in worker.occupied:
+            executor = applications.executor_at(cluster, ref, worker)
+            if executor is not None and _needs_check(cluster, executor, now):
+                executor_ids.setdefault(executor.app_id, []).append(executor.id)
+    return executor_ids
+
+
+def replace_executor(cluster: ClusterState, event: ExecutorInactive, now: Now) -> None:
+    """Mark an executor as lost, unless its worker has reconnected since the query."""
+    application = cluster.applications.get(event.app_id)
+    if application is None:
+        return
+    executor = application.executors.get(event.executor_id)
+    if executor is None or not _needs_check(cluster, executor, now):
+        return
+    cause = f"worker {executor.worker_id} is disconnected, and the driver reports the executor as inactive"
+    applications.lose_executor(cluster, application, executor, now, cause, keep_host_data=True)
+    applications.sync_demands(cluster, application)
+
+
+def _needs_check(cluster: ClusterState, executor: Executor, now: Now) -> bool:
+    worker = cluster.workers.get(executor.worker_id)
+    if worker is None or worker.state is not WorkerState.UNKNOWN or now.boot_s - worker.last_seen_s < WORKER_RESTART_S:
+        return False
+    # A driver also reports an executor as inactive while the executor starts or is decommissioned.
+    return executor.state is ExecutorState.RUNNING and is_stable(executor, now)
