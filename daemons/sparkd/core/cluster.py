@@ -107,7 +107,7 @@ class Cluster:
                 applications.confirm(state, event, now)
             case events.ApplicationUnreachable():
                 applications.unreachable(state, event)
-            case events.ExecutorInactive():
+            case events.ExecutorMissing():
                 unreported_exits.replace_executor(state, event, now)
             case events.ApplicationLine():
                 applications.set_spark_version(state, event)

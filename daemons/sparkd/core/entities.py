@@ -104,6 +104,7 @@ class Worker:
     #: the worker is found to have a long-running executor (see backoff.is_stable).
     doubts: dict[tuple[str, int], int] = field(default_factory=dict, metadata=MEMORY)
     failed_user: str = field(default="", metadata=MEMORY)  # the owner of the last process whose failure pointed to this worker
+    disconnected_s: float = field(default=0.0, metadata=MEMORY)  # when this leader last lost the connection (CLOCK_BOOTTIME)
 
     @property
     def id(self) -> str:

@@ -156,8 +156,8 @@ class ApplicationUnreachable:
 
 
 @dataclass(frozen=True, slots=True)
-class ExecutorInactive:
-    """An application's driver has reported that an executor on a disconnected worker can get no tasks."""
+class ExecutorMissing:
+    """An executor on a disconnected worker is not registered with its application's driver."""
 
     app_id: str
     executor_id: int
@@ -231,7 +231,7 @@ Event = (
     | RegisterApplication
     | ApplicationConfirmed
     | ApplicationUnreachable
-    | ExecutorInactive
+    | ExecutorMissing
     | ApplicationLine
     | UnregisterApplication
     | RequestExecutors

@@ -1,21 +1,22 @@
 """Replaces executors that exit while their worker is disconnected. No I/O.
 
 Executors survive a worker's crash, so a lost connection to the worker proves nothing about them. Each executor is also connected to its
-driver, which detects the exit immediately. spark_peers/executor_checks.py therefore queries the drivers.
+driver, which detects the exit. spark_peers/executor_checks.py therefore queries the drivers.
 """
 
 from __future__ import annotations
 
-from . import applications
-from .backoff import is_stable
+from . import applications, attempts
 from .entities import Executor
-from .events import ExecutorInactive
+from .events import ExecutorMissing
 from .state import ClusterState
 from .states import ExecutorState, WorkerState
 from .values import Now
 
-#: Seconds after its last heartbeat in which a worker can restart and report an exit itself. Only the worker's report has the exit code.
+#: Seconds in which a disconnected worker can restart and report an exit itself. Only the worker's report has the exit code.
 WORKER_RESTART_S = 5.0
+#: Seconds in which a new executor can register with its driver. A driver cannot distinguish a starting executor from a dead executor.
+EXECUTOR_START_S = 30.0
 
 
 def executors_to_check(cluster: ClusterState, now: Now) -> dict[str, list[int]]:
@@ -31,7 +32,7 @@ def executors_to_check(cluster: ClusterState, now: Now) -> dict[str, list[int]]:
     return executor_ids
 
 
-def replace_executor(cluster: ClusterState, event: ExecutorInactive, now: Now) -> None:
+def replace_executor(cluster: ClusterState, event: ExecutorMissing, now: Now) -> None:
     """Mark an executor as lost, unless its worker has reconnected since the query."""
     application = cluster.applications.get(event.app_id)
     if application is None:
@@ -39,14 +40,18 @@ def replace_executor(cluster: ClusterState, event: ExecutorInactive, now: Now) -
     executor = application.executors.get(event.executor_id)
     if executor is None or not _needs_check(cluster, executor, now):
         return
-    cause = f"worker {executor.worker_id} is disconnected, and the driver reports the executor as inactive"
+    cause = f"worker {executor.worker_id} is disconnected, and the executor is not registered with its driver"
     applications.lose_executor(cluster, application, executor, now, cause, keep_host_data=True)
+    # A network partition can hide a running executor from both the leader and the driver.
+    attempts.await_executor(cluster, application, cluster.workers[executor.worker_id], executor.ref)
     applications.sync_demands(cluster, application)
 
 
 def _needs_check(cluster: ClusterState, executor: Executor, now: Now) -> bool:
     worker = cluster.workers.get(executor.worker_id)
-    if worker is None or worker.state is not WorkerState.UNKNOWN or now.boot_s - worker.last_seen_s < WORKER_RESTART_S:
+    if worker is None or worker.state is not WorkerState.UNKNOWN or executor.state is not ExecutorState.RUNNING:
         return False
-    # A driver also reports an executor as inactive while the executor starts or is decommissioned.
-    return executor.state is ExecutorState.RUNNING and is_stable(executor, now)
+    # A new leader sets last_seen_s to the start of its term.
+    absent_s = now.boot_s - max(worker.disconnected_s, worker.last_seen_s)
+    running_s = (now.wall_ms - max(executor.started_ms, executor.launched_ms)) / 1000
+    return absent_s >= WORKER_RESTART_S and running_s >= EXECUTOR_START_S

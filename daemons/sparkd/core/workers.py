@@ -303,7 +303,9 @@ def disconnected(cluster: ClusterState, event: WorkerDisconnected, now: Now) -> 
     if worker is None:
         return
     if worker.connected:
-        worker.connected, worker.samples = False, {}
+        worker.connected = False
+        worker.disconnected_s = now.boot_s
+        worker.samples = {}
         cluster.move_worker(worker, WorkerEvent.DISCONNECTED, now)
     if event.gone and not worker.journals and worker.state is WorkerState.UNKNOWN:
         _declare_dead(cluster, worker, WorkerEvent.GONE, f"worker {worker.id} has exited: its port is closed at {worker.address}", now)

@@ -490,7 +490,7 @@ argument_specs:
         description: >-
           Seconds after which executors are replaced if their host does not answer even TCP probes (sparkd only). A host that is paused or
           unreachable for longer loses its executors. 0 means spark_worker_timeout_s, which is also the maximum, and which always applies to
-          drivers and to workers that are restarting. Sets spark.sparkd.silenceTimeout and SPARKD_SILENCE_TIMEOUT.
+          drivers and to the working executors of a restarting worker. Sets spark.sparkd.silenceTimeout and SPARKD_SILENCE_TIMEOUT.
         type: int
         default: 0
       spark_short_lease_ms:

@@ -143,6 +143,12 @@ def with_gpus(tasks, gpus):
     return context.parallelize(range(tasks), tasks).withResources(profile).map(run).collect()
 
 
+def decommission(executor_id):
+    """Decommission an executor as dynamic allocation would. Without spark.decommission.enabled, the executor never exits."""
+    info = context._jvm.org.apache.spark.scheduler.ExecutorDecommissionInfo("test", context._jvm.scala.Option.empty())
+    return context._jsc.sc().schedulerBackend().decommissionExecutor(executor_id, info, False, False)
+
+
 def executors(count):
     """Request `count` executors in total, as dynamic allocation would."""
     return context._jsc.sc().requestTotalExecutors(count, 0, context._jvm.PythonUtils.toScalaMap({}))

@@ -97,7 +97,7 @@ def test_an_application_survives_the_loss_of_the_only_master_in_its_url(
 @pytest.mark.parametrize("cluster", ["600"], ids=["long_timeout"], indirect=True)
 def test_an_executor_that_dies_without_its_worker_is_replaced_before_the_worker_timeout(home, cluster, tmp_path, applications):
     cluster.wait_alive(workers=2)
-    application = Application(home, tmp_path / "orphans", cluster.master_url, {"spark.cores.max": "2"})
+    application = Application(home, tmp_path / "orphans", cluster.master_url, {"spark.cores.max": "3"})
     applications.append(application)
     app_id = application.wait()
 
@@ -105,7 +105,8 @@ def test_an_executor_that_dies_without_its_worker_is_replaced_before_the_worker_
         """Return the process id of each working executor's pyspark.daemon."""
         return set(application.do("steady", 8, 0.2)["executors"])
 
-    until(lambda: len(executor_daemons()) == 2, MARGIN_S, application.output)
+    until(lambda: len(executor_daemons()) == 3, MARGIN_S, application.output)
+    assert application.do("decommission", "0")
     victim, survivor = executor_daemons()
     victim_jvm = int(Path(f"/proc/{victim}/stat").read_text().rpartition(")")[2].split()[1])
     workers = ("worker-1", "worker-2")
@@ -113,9 +114,9 @@ def test_an_executor_that_dies_without_its_worker_is_replaced_before_the_worker_
         cluster.kill(worker, restart=False)
     try:
         os.kill(victim_jvm, signal.SIGKILL)
-        until(lambda: "the driver reports the executor as inactive" in application.log.read_text(), MARGIN_S, application.output)
+        until(lambda: "the executor is not registered with its driver" in application.log.read_text(), MARGIN_S, application.output)
         assert executor_daemons() == {survivor}
-        assert row(cluster, app_id)["executors"] == 1
+        assert row(cluster, app_id)["executors"] == 2, "the survivor and the decommissioned executor must stay"
     finally:
         for worker in workers:
             cluster.start_one(worker)

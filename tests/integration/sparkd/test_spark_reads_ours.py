@@ -44,6 +44,7 @@ SHOWN = {
     "ApplicationRemoved": "ApplicationRemoved(FAILED)",
     "WorkerRemoved": "WorkerRemoved(w,127.0.0.1,Not receiving heartbeat)",
     "IsExecutorAlive": "IsExecutorAlive(7)",
+    "GetExecutorEndpointRef": "GetExecutorEndpointRef(7)",
     "SubmitDriverResponse": f"SubmitDriverResponse({REF},true,Some(driver-1),Driver successfully submitted as driver-1)",
     "KillDriverResponse": f"KillDriverResponse({REF},driver-1,false,it has finished)",
     "DriverStatusResponse": "DriverStatusResponse(true,Some(RUNNING),Some(w),Some(127.0.0.1:7078),Some(java.lang.Exception: it is",

@@ -63,6 +63,7 @@ ALL: tuple[Message | bool, ...] = (
     m.ApplicationRemoved("FAILED"),
     m.WorkerRemoved("w", "127.0.0.1", "Not receiving heartbeat"),
     m.IsExecutorAlive("7"),
+    m.GetExecutorEndpointRef("7"),
     m.RequestSubmitDriver(DRIVER),
     m.SubmitDriverResponse(MASTER, True, "driver-1", "Driver successfully submitted as driver-1"),
     m.RequestKillDriver("driver-1"),

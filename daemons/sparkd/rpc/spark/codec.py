@@ -112,6 +112,7 @@ _SHAPES = (
     _shape(messages.ApplicationRemoved, message=TEXT),
     _shape(messages.WorkerRemoved, id=NAME, host=NAME, message=TEXT),
     _shape(messages.IsExecutorAlive, executor_id=NAME),
+    _shape(messages.GetExecutorEndpointRef, executor_id=NAME),
     # spark-submit and master
     _shape(messages.RequestSubmitDriver, driver_description=kinds.DRIVER),
     _shape(messages.SubmitDriverResponse, master=REF, success=BOOL, driver_id=_ID, message=TEXT),

@@ -339,6 +339,14 @@ class IsExecutorAlive:
     executor_id: str
 
 
+@dataclass(frozen=True, slots=True)
+class GetExecutorEndpointRef:
+    """A request to a driver's block manager master. The response is Scala's None unless the executor's block manager is registered."""
+
+    java: ClassVar[str] = "org.apache.spark.storage.BlockManagerMessages$GetExecutorEndpointRef"
+    executor_id: str
+
+
 # --- spark-submit in cluster mode, which sends each request to every master
 
 
@@ -455,6 +463,7 @@ Message = (
     | ApplicationRemoved
     | WorkerRemoved
     | IsExecutorAlive
+    | GetExecutorEndpointRef
     | RequestSubmitDriver
     | SubmitDriverResponse
     | RequestKillDriver

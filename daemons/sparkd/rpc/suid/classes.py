@@ -43,6 +43,7 @@ SPARK = tuple(
         "resource.TaskResourceProfile",
         "resource.TaskResourceRequest",
         "scheduler.cluster.CoarseGrainedClusterMessages$IsExecutorAlive",
+        "storage.BlockManagerMessages$GetExecutorEndpointRef",
     )
 )
 

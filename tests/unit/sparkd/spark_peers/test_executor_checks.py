@@ -1,51 +1,60 @@
-"""The leader queries a driver about the executors of a disconnected worker."""
+"""The leader queries drivers about the executors of disconnected workers. test_spark_apps.py checks the responses of real drivers."""
+
+import asyncio
+from unittest import mock
 
 import pytest
-from gateway_harness import described
-from gateway_peers import app
-from master_harness import until
 
-from sparkd.rpc import messages as msg
-from sparkd.rpc.spark import messages as sm
+from sparkd.core.events import ExecutorMissing
+from sparkd.rpc.spark.messages import MessageError, Unknown
+from sparkd.rpc.spark.peer import AskTimeout, RemoteFailure
+from sparkd.spark_peers.executor_checks import ExecutorChecks
 
-
-@pytest.fixture(autouse=True)
-def short_waits(monkeypatch):
-    monkeypatch.setattr("sparkd.core.backoff.LASTING_S", 0)
-    monkeypatch.setattr("sparkd.core.unreported_exits.WORKER_RESTART_S", 0)
-    monkeypatch.setattr("sparkd.spark_peers.executor_checks.INTERVAL_S", 0.01)
-    monkeypatch.setattr("sparkd.spark_peers.executor_checks.TIMEOUT_S", 0.1)
+NONE = Unknown("scala.None$")
+SOME = Unknown("scala.Some")
 
 
-@pytest.mark.parametrize("first_response", [True, None, sm.Failure("stopped")], ids=["alive", "timeout", "error"])
-async def test_an_executor_is_lost_only_if_its_driver_responds_with_false(harness, first_response):
-    master = await harness.leading()
-    worker = await harness.spark_worker(master)
-    await worker.register()
-    driver = await harness.driver(master)
-    response = first_response
-    queries = []
+class Driver:
+    def __init__(self, alive, block_manager):
+        self.responses = {"CoarseGrainedScheduler": alive, "BlockManagerMaster": block_manager}
 
-    async def respond(peer, endpoint, message, stream):
-        queries.append((endpoint, message))
+    async def ask(self, endpoint, message, timeout_s):
+        assert message.executor_id == "7"
+        await asyncio.sleep(0)
+        response = self.responses[endpoint]
+        if isinstance(response, Exception):
+            raise response
         return response
 
-    driver.endpoints = lambda: ("AppClient", "CoarseGrainedScheduler")
-    driver.asked = respond
-    driver.register(described(max_cores=1))
-    app_id = await driver.registered()
-    await driver.next(sm.ExecutorAdded)
-    launch = await worker.next(msg.LaunchExecutor)
-    await worker.send_report(launch.ref, "RUNNING")
-    await driver.next(sm.ExecutorUpdated)
-    assert await driver.quiet()
-    assert queries == []
 
-    worker.links[0].close()
-    await until(lambda: len(queries) >= 3)
-    assert set(queries) == {("CoarseGrainedScheduler", sm.IsExecutorAlive("0"))}
-    assert list(app(master, app_id).executors) == [0]
+async def posted_events(drivers):
+    master = mock.Mock()
+    master.cluster().executors_to_check.return_value = {app_id: [7] for app_id in drivers}
+    await ExecutorChecks(master, drivers.get).check()
+    return [call.args[0] for call in master.post.call_args_list]
 
-    response = False
-    update = await driver.next(sm.ExecutorUpdated)
-    assert (update.id, update.state, update.worker_host) == (0, "LOST", None)
+
+@pytest.mark.parametrize(
+    "driver",
+    [
+        pytest.param(Driver(True, SOME), id="healthy"),
+        pytest.param(Driver(False, SOME), id="migrating_blocks"),
+        pytest.param(Driver(True, NONE), id="after_a_failed_fetch"),
+        pytest.param(Driver(AskTimeout("no response"), NONE), id="timeout"),
+        pytest.param(Driver(False, RemoteFailure("stopped")), id="error"),
+        pytest.param(Driver(MessageError("unknown class"), NONE), id="unsupported_version"),
+        pytest.param(Driver(None, None), id="unexpected_responses"),
+        pytest.param(None, id="disconnected_driver"),
+    ],
+)
+async def test_an_executor_is_missing_only_if_both_endpoints_have_removed_it(driver):
+    drivers = {"app-kept": driver, "app-lost": Driver(False, NONE)}
+    assert await posted_events(drivers) == [ExecutorMissing("app-lost", 7)]
+
+
+async def test_a_standby_queries_no_driver():
+    master = mock.Mock()
+    master.cluster.return_value = None
+    driver_connection = mock.Mock()
+    await ExecutorChecks(master, driver_connection).check()
+    driver_connection.assert_not_called()

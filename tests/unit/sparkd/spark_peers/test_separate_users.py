@@ -110,6 +110,7 @@ DENIED = """
     ReconnectWorker LaunchExecutor LaunchDriver KillExecutor KillDriver ApplicationFinished DecommissionWorker MasterChanged
     RegisteredApplication ExecutorAdded ExecutorUpdated ApplicationRemoved WorkerRemoved SubmitDriverResponse KillDriverResponse
     DriverStatusResponse RequestKillAllDrivers KillAllDriversResponse RequestClearCompletedDriversAndApps CheckExistence IsExecutorAlive
+    GetExecutorEndpointRef
 """.split()  # noqa: SIM905 A list would take one line for each name.
 
 
