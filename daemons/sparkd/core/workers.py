@@ -298,6 +298,7 @@ def disconnected(cluster: ClusterState, event: WorkerDisconnected, now: Now) -> 
 
     Apache's Master would remove the worker immediately. sparkd waits for worker_timeout_s. If the whole host is unresponsive, executors
     are replaced sooner, after Policy.silence_timeout_s. Drivers are never replaced sooner, because the old driver may still be running.
+    unreported_exits.py replaces the executors that exit in the meantime.
     """
     worker = cluster.workers.get(event.worker_id)
     if worker is None:

@@ -74,4 +74,5 @@ async def _is_missing(driver: Peer, executor_id: str) -> bool:
     if alive is not False:
         return False
     block_manager = await driver.ask(STORAGE_ENDPOINT, GetExecutorEndpointRef(executor_id), TIMEOUT_S)
+    # The codec does not decode an Option, and returns only its class name.
     return block_manager == Unknown(scala.NONE)
