@@ -24,6 +24,7 @@ from sparkd.localcluster.spec import free_ports
 
 DAEMONS = Path(__file__).resolve().parent.parent.parent / "daemons"
 JVM = ("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
+AGENT_OPTION = f"-javaagent:{DAEMONS}/latchkeeper/connect-timeout.jar"
 START_TIMEOUT_S = 400.0  # JVMs start slowly on a busy machine.
 #: Response timeout in seconds for a JVM on a busy machine. A dead JVM refuses the connection immediately.
 ANSWER_S = 10.0
@@ -111,6 +112,7 @@ class Master:
         self.configure()
         java = str(Path(os.environ["JAVA_HOME"]) / "bin" / "java") if os.environ.get("JAVA_HOME") else "java"
         options = (
+            AGENT_OPTION,
             "-Dspark.deploy.recoveryMode=ZOOKEEPER",
             f"-Dspark.deploy.zookeeper.url={self.zookeeper}",
             "-Dspark.master.rest.enabled=false",

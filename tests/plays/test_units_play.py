@@ -115,6 +115,7 @@ def rendered(tmp_path_factory: pytest.TempPathFactory) -> dict[str, dict[str, An
     content = {name: "{{ lookup('template', cluster_templates ~ '/' ~ templates['" + name + "']) }}" for name in (*UNITS, "socket")}
     content |= {"secret_files": "{{ _sparkd_secret_files }}", "latchkeeper.json": "{{ _spark_master_apache_files[0] }}"}
     content["needs_latchkeeper"] = "{{ needs_latchkeeper }}"
+    content["zookeeper_mode_master"] = "{{ zookeeper_mode_master }}"
     root = f"{directory}/{{{{ inventory_hostname }}}}"
     values = {
         "content": content | guards() | {"zookeeper_files": "{{ _zookeeper_files }}"},
@@ -135,6 +136,7 @@ def rendered(tmp_path_factory: pytest.TempPathFactory) -> dict[str, dict[str, An
     (directory / "values.yml").write_text(yaml.safe_dump(values))
     tasks += [
         {"set_fact": {"needs_latchkeeper": "{{ _spark_master_keeps }}"}, "vars": {"spark_recovery_mode": "ZOOKEEPER"}},
+        {"set_fact": {"zookeeper_mode_master": content["master"]}, "vars": {"spark_recovery_mode": "ZOOKEEPER"}},
         {"set_fact": {"result": "{{ content }}"}},
         {"copy": {"content": "{{ result | to_json }}", "dest": f"{directory}/{{{{ inventory_hostname }}}}.json", "mode": "0600"}},
     ]
@@ -207,6 +209,15 @@ def test_only_jvm_services_restart_after_a_java_update(rendered, daemons, jvm_da
     java = "'/home/hadoop/My Java/jdk17/bin/java'"
     watching = {name for name in (*UNITS, "zookeeper") if java in setting(rendered[daemons].get(name, ""), "ExecStartPre")}
     assert watching == {"zookeeper", "shuffle", "history", "connect", *jvm_daemons}
+
+
+def test_only_a_fenced_apache_master_has_the_java_agent(rendered):
+    jar = "/usr/local/lib/spark-ha/latchkeeper/connect-timeout.jar"
+    fenced = rendered["apache"]["zookeeper_mode_master"]
+    assert f"SPARK_HA_OPTS=-javaagent:{jar}" in setting(fenced, "Environment")
+    assert jar in setting(fenced, "ExecStartPre"), "a new agent must restart the master"
+    assert jar not in rendered["apache"]["master"]
+    assert jar not in rendered["sparkd"]["zookeeper_mode_master"]
 
 
 def test_systemd_accepts_the_units(rendered: dict[str, dict[str, Any]], tmp_path: Path) -> None:

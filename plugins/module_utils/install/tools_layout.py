@@ -1,7 +1,7 @@
 """Build the archive that installs the latchkeeper on a host.
 
 bin/latchkeeper      the command, which finds the packages relative to its own path and ignores the environment (python3 -I)
-latchkeeper/         the package
+latchkeeper/         the package, with the Java agent of Apache's masters
 probes/              the package next to it, which the Ansible modules also use
 kazoo/               its dependency, from a pure Python wheel
 """
@@ -73,7 +73,7 @@ def members(package: Path, wheel: Path) -> dict[str, bytes]:
     """Return the archive's files by name, without tests and metadata. Raises BundleError."""
     result = {f"bin/{package.name}": ENTRY.format(package=package.name).encode()}
     for directory in (package, package.parent / "probes"):
-        for source in sorted(directory.rglob("*.py")):
+        for source in (*directory.rglob("*.py"), *directory.rglob("*.jar")):
             result[source.relative_to(package.parent).as_posix()] = source.read_bytes()
     if f"{package.name}/__main__.py" not in result:
         raise BundleError(f"{package} is not a package with a __main__.py")

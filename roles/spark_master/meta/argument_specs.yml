@@ -22,7 +22,8 @@ argument_specs:
       spark_master_fencing:
         description: >-
           Remove the latch of a dead master, and hand over leadership before a planned stop. Applies to Apache's daemons in mode ZOOKEEPER.
-          The ensemble must allow the four-letter command `cons`. If false, every failover waits for the session timeout.
+          The ensemble must allow the four-letter command `cons`. If false, every failover waits for the session timeout, and the
+          masters run without the Java agent that skips unreachable ZooKeeper servers.
         type: bool
         default: true
       spark_master_fence_delay_s:

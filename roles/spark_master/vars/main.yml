@@ -12,7 +12,8 @@ _spark_master_watched: >-
         + [spark_conf_dir ~ '/.master-defaults']
         + ([cluster_web_ca, cluster_master_web_key] if cluster_option.cluster_secure else [])
         + ([cluster_zookeeper_ca, cluster_master_zookeeper_key] if cluster_zookeeper_tls_properties else [])
-        if spark_daemons == 'sparkd' else [spark_home ~ '/RELEASE', cluster_spark_java]) }}
+        if spark_daemons == 'sparkd' else [spark_home ~ '/RELEASE', cluster_spark_java])
+     + ([_spark_master_agent] if _spark_master_keeps else []) }}
 # The unit writes the recovery mode of the running master to this file.
 _spark_master_mode_file: "/run/{{ _spark_master_name }}/recovery-mode"
 _spark_master_pages: "{{ cluster_masters | spark_ha.standalone.endpoints(hostvars, 'spark_master_webui_port') }}"
@@ -30,6 +31,7 @@ _spark_master_mount_guard: >-
 # In ZooKeeper mode, Apache's masters need the latchkeeper service. It deletes a dead master's election node, and passes leadership to a
 # standby before a planned stop.
 _spark_master_keeps: "{{ spark_daemons == 'apache' and spark_recovery_mode == 'ZOOKEEPER' and cluster_option.spark_master_fencing }}"
+_spark_master_agent: "{{ cluster_tools_dir }}/latchkeeper/connect-timeout.jar"
 _spark_master_latchkeeper_name: "{{ cluster_unit_latchkeeper | replace('.service', '') }}"
 _spark_master_latchkeeper_unit_file: "/etc/systemd/system/{{ cluster_unit_latchkeeper }}"
 _spark_master_latchkeeper_config: "{{ spark_conf_dir }}/latchkeeper.json"
