@@ -304,6 +304,11 @@ class MasterNode:
             if not ensemble.quorum:
                 runtime.after(1.0 + runtime.lag(2.0), expire)
             elif still() and engine.latch is not None and engine.last_renewal() <= began:
+                # A pause can begin during an iteration of the event loop, and the rest of that iteration can still renew the session.
+                deadline = engine.last_renewal() + ensemble.session_s
+                if runtime.time < deadline:
+                    runtime.at(deadline, expire)
+                    return
                 self.sim.counts["expired"] += 1
                 ensemble.expire(engine)
 
