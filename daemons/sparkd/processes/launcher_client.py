@@ -79,10 +79,12 @@ async def output_of(unit: Unit | None, argv: Sequence[str]) -> AsyncIterator[asy
                 stack.push_async_callback(in_own_thread, child.wait)
                 stack.callback(child.kill)
             else:
-                link, discarded = LauncherLink(unit.socket), stack.enter_context(os.fdopen(os.memfd_create("stderr"), "wb"))
+                discarded = os.open(os.devnull, os.O_WRONLY)
+                stack.callback(os.close, discarded)
+                link = LauncherLink(unit.socket)
                 stack.enter_context(link.socket)
                 request = {**dataclasses.asdict(unit), "argv": list(argv), "environment": {}, "directory": "/"}
-                await in_own_thread(link.start, request, [writer, discarded.fileno()])
+                await in_own_thread(link.start, request, [writer, discarded])
         yield output
 
 

@@ -66,6 +66,7 @@ DISCONNECTED = "killed because the worker had no contact with a leader"
 #: The value of "lost" in exit.json after a failed flush.
 NOT_SYNCED = "the program succeeded, but its files could not be flushed to disk (%s); check the worker's disk and run the job again"
 SYNC_ERROR_LENGTH = 300  # The error contains a path that the job chose, and exit.json must fit into RESERVED.
+WRITABLE_BY_OTHERS = 0o002
 CONTACT_POLL_S = 0.25  # Interval between checks of a disconnect timeout.
 PR_SET_PDEATHSIG = 1
 PR_SET_CHILD_SUBREAPER = 36
@@ -222,7 +223,9 @@ class LauncherLink:
 
         try:
             for pipe in pipes:
-                os.fchmod(pipe, 0o622)  # Another account could otherwise not open its /dev/stdout.
+                # Another account could otherwise not open its /dev/stdout. A stream that goes to /dev/null needs no change.
+                if not os.fstat(pipe).st_mode & WRITABLE_BY_OTHERS:
+                    os.fchmod(pipe, 0o622)
             self.socket.settimeout(LAUNCHER_TIMEOUT_S)
             self.socket.connect(self.path)
             data = json.dumps(request).encode() + b"\n"
@@ -604,11 +607,14 @@ class Shim:
         argv = [sys.executable, "-I", "-S", self.result_sync.__file__, self.spec["results"]]
         request = unit | {"memory_mb": 0, "files": {}, "argv": argv, "environment": {}, "directory": "/"}
         link = LauncherLink(unit["socket"])
-        with link.socket, open(os.memfd_create("output"), "rb") as output:
-            link.start(request, [output.fileno(), output.fileno()])
+        # The script prints at most one error, which fits into a pipe. Unlike a file, a pipe also works on a full disk.
+        reader, writer = os.pipe()
+        os.set_blocking(reader, False)
+        with link.socket, open(reader, "rb", buffering=0) as output, open(writer, "wb"):
+            link.start(request, [writer, writer])
             while "code" not in link.state and link.receive():
                 pass
-            message = os.pread(output.fileno(), SYNC_ERROR_LENGTH, 0).decode(errors="replace").strip()
+            message = (output.read(SYNC_ERROR_LENGTH) or b"").decode(errors="replace").strip()
         code = link.state.get("code")
         if code == self.result_sync.FAILED:
             raise OSError(message)
