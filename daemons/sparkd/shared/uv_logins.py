@@ -15,9 +15,13 @@ from .secret_keys import public_url
 
 #: With these variables, uv writes its request log to stderr, even with --quiet.
 LOG_VARIABLES = {"RUST_LOG": "uv_client=trace", "UV_LOG_CONTEXT": "0"}
+#: The newest version of uv whose request log is known to have the format below.
+TESTED_UV = "0.14"
 
 _LOG_LINE = re.compile(r"(?m)^(?:TRACE|DEBUG|INFO|WARN) .*\n?")
-_REJECTION = re.compile(r"\b(?P<status>40[13]) (?:Unauthorized|Forbidden)\b.*?(?P<url>https?://[^\s`]+)")
+_PAGE_REQUEST = re.compile(r"(?m)\bSending\b.*\bhttps?://\S+/`?$")
+_RESPONSE = re.compile(r"\b(?P<status>[1-5]\d\d) [A-Z][A-Za-z]+\b.*?(?P<url>https?://[^\s`]+)")
+_REJECTED_STATUSES = (401, 403)
 _FAILED_DOWNLOAD = re.compile(r"HTTP status client error \((?P<status>40[13]) \w+\) for url \((?P<url>\S+)\)")
 
 
@@ -38,15 +42,31 @@ def describe_rejection(stderr: str, ignored: Collection[tuple[str, int]] = ()) -
     return ""
 
 
+def describe_unknown_log(stderr: str) -> str:
+    """Return an error message if a successful run of uv logged a request to an index, but no recognizable response. Otherwise return ""."""
+    log = _extract_log(stderr)
+    if _PAGE_REQUEST.search(log) and not _RESPONSE.search(log):
+        return (
+            "The request log of this uv version has an unknown format, so a rejected login could go unnoticed. "
+            f"Upgrade spark-ha, or run: pip install 'uv=={TESTED_UV}.*'"
+        )
+    return ""
+
+
 def _find_rejections(stderr: str) -> Iterator[tuple[str, int]]:
     """Yield the URL without secrets and the status of each rejected download and each rejecting index."""
     for download in _FAILED_DOWNLOAD.finditer(" ".join(remove_log(stderr).split())):
         yield public_url(download["url"]), int(download["status"])
-    for response in _REJECTION.finditer("".join(_LOG_LINE.findall(stderr))):
+    for response in _RESPONSE.finditer(_extract_log(stderr)):
         url = public_url(response["url"])
+        status = int(response["status"])
         # Only a package's page, INDEX/NAME/, counts here. Some stores reject a HEAD request for a file, which uv then downloads with GET.
-        if url.endswith("/"):
-            yield url.rsplit("/", 2)[0], int(response["status"])
+        if status in _REJECTED_STATUSES and url.endswith("/"):
+            yield url.rsplit("/", 2)[0], status
+
+
+def _extract_log(stderr: str) -> str:
+    return "".join(_LOG_LINE.findall(stderr))
 
 
 def _is_pytorch(url: str) -> bool:

@@ -78,6 +78,9 @@ def _uv(what: str, arguments: Sequence[str], directory: Path, fix: str, environm
     if done.returncode:
         messages = artifacts.without_logins(uv_logins.remove_log(done.stderr))
         raise ArtifactError(f"uv could not {what}: {' '.join(messages.split()).rstrip('.')}. {fix}")
+    unknown_log = uv_logins.describe_unknown_log(done.stderr)
+    if unknown_log:
+        raise ArtifactError(f"uv could not {what}. {unknown_log}")
 
 
 def covers(lock: str, python: str) -> bool:

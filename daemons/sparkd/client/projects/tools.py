@@ -133,6 +133,9 @@ class Tools:
             raise RejectedLogin(f"Cannot {purpose}. {rejection}")
         if result.returncode:
             raise ToolError(purpose, Path(command[0]).name, uv_logins.remove_log(stderr) or result.stdout.decode(errors="replace"))
+        unknown_log = uv_logins.describe_unknown_log(stderr)
+        if unknown_log:
+            raise BuildError(f"Cannot {purpose}. {unknown_log}")
         return result.stdout.decode()
 
 

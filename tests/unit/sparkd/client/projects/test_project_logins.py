@@ -1,7 +1,10 @@
 """An index that rejects its login fails the submission, so that a public package cannot replace a private package."""
 
 import json
+import os
+import re
 import shutil
+import subprocess
 from urllib.parse import urlsplit
 
 import pytest
@@ -165,4 +168,28 @@ def test_an_unreachable_extra_index_keeps_the_cached_private_package(laptop, pri
 def test_a_rejected_login_fails_for_the_clusters_packages(laptop, private, statuses, status):
     statuses["/private"] = status
     with pytest.raises(ArtifactError, match=f"{laptop.url}/private rejected the login"):
+        python_lock.resolve(["rates"], [python_lock.Target(MINOR, "x86_64", 2)])
+
+
+@pytest.fixture
+def changed_log_format(monkeypatch):
+    """Make uv log each response without the reason phrase, as in "status=401"."""
+    real_run = subprocess.run
+
+    def run_with_other_log(*arguments, **options):
+        done = real_run(*arguments, **options)
+        if done.stderr:
+            text = re.sub(r"(status|HTTP) (\d{3}) [A-Z][\w ]*? for", r"status=\2 for", os.fsdecode(done.stderr))
+            done.stderr = text if isinstance(done.stderr, str) else os.fsencode(text)
+        return done
+
+    monkeypatch.setattr(subprocess, "run", run_with_other_log)
+
+
+def test_an_unknown_log_format_does_not_hide_a_rejection(laptop, private, statuses, changed_log_format):
+    laptop.write(SOURCES["requirements"])
+    statuses["/private"] = 403
+    with pytest.raises(ClientError, match=r"unknown format.*pip install 'uv=="):
+        laptop.send()
+    with pytest.raises(ArtifactError, match="unknown format"):
         python_lock.resolve(["rates"], [python_lock.Target(MINOR, "x86_64", 2)])
