@@ -36,6 +36,7 @@ def test_every_drill_can_be_selected_by_its_tags() -> None:
     found = {play["import_playbook"].removesuffix(".yml"): set(play["tags"]) for play in listed}
     assert found == {drill.name: drill.tags for drill in DRILLS.values()}
     assert all(play["vars"] == {"drill_many": True} for play in listed)
+    assert all(play["name"] == DRILLS[play["import_playbook"].removesuffix(".yml")].title for play in listed)
     assert index["import_playbook"] == "engine/close.yml"
 
 
@@ -47,7 +48,9 @@ def test_quick_playbook_runs_the_quick_drills() -> None:
 
 
 def test_playbooks_stay_thin() -> None:
-    assert all(len(path.read_text().splitlines()) < 60 for path in HOME.rglob("*.yml"))
+    assert all(len(path.read_text().splitlines()) < 60 for path in HOME.rglob("*.yml") if path.name != "all.yml")
+    # all.yml has one entry for each drill, but no tasks.
+    assert all(set(play) <= {"name", "import_playbook", "tags", "vars"} for play in plays("all.yml"))
 
 
 def test_unknown_tag_error_lists_valid_tags() -> None:
