@@ -176,7 +176,7 @@ class CallbackModule(DefaultCallback):  # type: ignore[misc]
             # no_log removes the field "unreachable". Only the event at the end of the loop shows the kind of the failure.
             self._hidden_failures.setdefault(result.host.get_name(), []).append(result)
         else:
-            self._add_error(result, "failed", bool(result.task_fields.get("ignore_errors")))
+            self._add_error(result, "failed", bool(result.task.ignore_errors))
 
     @_unless_verbose
     def v2_runner_on_failed(self, result: Any, ignore_errors: bool = False) -> None:
