@@ -141,3 +141,16 @@ def test_a_run_tries_each_lock_host_at_its_own_address_and_fails_if_none_respond
     addresses = {word for word in (cluster.directory / "ssh.log").read_text().split() if word.endswith(".invalid")}
     assert addresses == {"a.invalid", "b.invalid", "c.invalid", "broken.invalid"}
     assert "lock_enabled=false" in cluster.output("run")
+
+
+@pytest.mark.parametrize(
+    ("error", "exit_code", "fix"),
+    [("Host key verification failed.", 255, "verify the fingerprint"), ("sudo: a password is required", 1, "--ask-become-pass")],
+)
+def test_a_failed_login_or_sudo_gets_its_own_advice(cluster, error, exit_code, fix):
+    ssh = cluster.directory / "ssh"
+    ssh.write_text(f"#!/bin/sh\necho '{error}' >&2\nexit {exit_code}\n")
+    ssh.chmod(0o755)
+    assert cluster.start("run", ansible_connection="ssh", ansible_ssh_executable=str(ssh)).wait() != 0
+    output = " ".join(cluster.output("run").split())
+    assert output.count(fix) == 1 and "lock_enabled=false" not in output

@@ -5,10 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
+from ..topology.ssh_files import in_one_line
 from . import commands, rules
 from .rules import Holder, HostState, Relation
 
 MAX_WRITES = 5
+#: This length includes the file and the host name in ssh's report of a changed host key.
+MAX_ERROR_LENGTH = 600
 
 #: Runs one command per host and yields each host with its output or error message, in the order of completion.
 Transport = Callable[[Mapping[str, str]], Iterable[tuple[str, str]]]
@@ -128,4 +131,4 @@ class LockClient:
                 self.errors.pop(host, None)
                 yield host, state
             else:
-                self.errors[host] = " ".join(output.split())[-300:] or "no output"
+                self.errors[host] = in_one_line(output)[-MAX_ERROR_LENGTH:] or "no output"

@@ -9,12 +9,12 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import MACHINES, PYTHONS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import access_advice
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import DiskSpace, HostFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, Requirements
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult, ProbesByHost, measured_facts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import changes_id, duplicate_ids, stored_id
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import forget_host_key
 
 #: Default minimum memory of a host in MiB.
 MEMORY_SPARKD_MB = 512
@@ -87,19 +87,11 @@ def _probe_failure(host: str, result: HostResult) -> Problem:
     low = trouble.lower()
     if result.get("python_failed"):
         return Problem((host,), "Python", "not installed", trouble, "correct the cause, and run the playbook again.")
-    if command := forget_host_key(trouble):
-        fix = f"if the host was reinstalled, run: {command}   Then ssh to it once and compare the fingerprint with the one on its console."
-    elif "host key verification failed" in low:
-        fix = "compare the host key with the one in known_hosts. If the host is new, ssh to it once and verify the fingerprint."
-    elif "permission denied" in low or "authentication" in low:
-        fix = (
-            "check ansible_user and the ssh key. If the host accepts only passwords, set ssh_trust_first_login_password "
-            "and ssh_trust_first_login_fingerprint."
-        )
+    access_fix = access_advice.fix_for(trouble)
+    if access_fix:
+        fix = access_fix
     elif result.get("unreached"):
-        fix = "start the host, correct ansible_host and ansible_port, remove the host from the inventory, or exclude it with --limit."
-    elif "sudo" in low or "become" in low or "privilege" in low:
-        fix = "give ansible_user passwordless sudo, or run with --ask-become-pass."
+        fix = access_advice.UNREACHABLE_FIX
     elif "python" in low or "interpreter" in low:
         fix = "remove ansible_python_interpreter, or set it to Python 3.11 or later."
     else:

@@ -124,13 +124,9 @@ class Watcher:
         if isinstance(outcome, Inherited):
             return {"inherited": True}
 
-        errors = "; ".join(f"{host}: {error}" for host, error in sorted(self._client.errors.items()))
         if not isinstance(outcome, Acquired):
-            return {
-                "failed": True,
-                "msg": f"Could not store the cluster lock on any master or ZooKeeper host ({errors}). "
-                "Check ssh, sudo and lock_cluster_file on these hosts. To run without the lock, add -e lock_enabled=false.",
-            }
+            return {"failed": True, "msg": rules.describe_unavailable(self._client.errors)}
+        errors = "; ".join(f"{host}: {error}" for host, error in sorted(self._client.errors.items()))
         notes = [f"The cluster lock is stored only on {', '.join(sorted(self._client.held))} ({errors})"] if errors else []
         if outcome.broken:
             notes.append(f"Broke the cluster lock of {rules.describe(outcome.broken, self._client.holder.since)}")

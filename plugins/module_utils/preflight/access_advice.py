@@ -1,0 +1,36 @@
+"""Advice for a failed ssh login or a failed sudo. Preflight and the cluster lock share it. No I/O."""
+
+from __future__ import annotations
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import forget_host_key
+
+UNREACHABLE_FIX = "start the host, correct ansible_host and ansible_port, remove the host from the inventory, or exclude it with --limit."
+# ssh lists the accepted methods in parentheses. Other programs report "Permission denied" without them.
+_REJECTED_LOGIN = ("permission denied (", "too many authentication failures", "invalid/incorrect", "failed to authenticate")
+
+
+def fix_for(error: str) -> str:
+    """Return the fix for an error of ssh or sudo, or "" if the error has another cause."""
+    lowered = error.lower()
+    command = forget_host_key(error)
+    if command:
+        return f"if the host was reinstalled, run: {command}   Then ssh to it once and compare the fingerprint with the one on its console."
+    if "host key verification failed" in lowered:
+        return "compare the host key with the one in known_hosts. If the host is new, ssh to it once and verify the fingerprint."
+    if any(text in lowered for text in _REJECTED_LOGIN):
+        return (
+            "check ansible_user and the ssh key. If the host accepts only passwords, set ssh_trust_first_login_password "
+            "and ssh_trust_first_login_fingerprint."
+        )
+    if "failed to connect to the host" in lowered:
+        return UNREACHABLE_FIX
+    if "waiting for privilege escalation prompt" in lowered:
+        return (
+            "if the host has sudo-rs, as Ubuntu 26.04 does, set ansible_become_exe: sudo.ws in the inventory, or use ansible-core 2.22 "
+            "or newer, which needs Python 3.13. Otherwise check that sudo responds quickly on the host."
+        )
+    if "incorrect sudo password" in lowered:
+        return "check the sudo password of ansible_user."
+    if "sudo" in lowered or "become" in lowered or "privilege" in lowered:
+        return "run with --ask-become-pass (-K), or give ansible_user passwordless sudo."
+    return ""
