@@ -66,7 +66,8 @@ def _nodes(variables: Mapping[str, Any], repeat: bool) -> Iterator[network.Node]
             new = not installed or network.is_copy(name, record) or (name in added and not record and not facts["layout"]["address"])
             if repeat:
                 record = ""
-        yield network.Node(name, ip, list(need["kinds"]), dict(need["ports"]), bool(ip) and name in raw, new, record)
+        present = bool(ip) and name in raw
+        yield network.Node(name, ip, list(need["kinds"]), dict(need["ports"]), present, new, record, list(need["client_ports"]))
 
 
 def _plan(nodes: network.Nodes) -> dict[str, Any]:

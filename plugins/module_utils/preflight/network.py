@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 @dataclass(frozen=True)
 class Node:
-    """A cluster host. network_ports.request returns ``kinds`` and ``ports``."""
+    """A cluster host. network_ports.request returns ``kinds``, ``ports`` and ``client_ports``."""
 
     name: str
     ip: str
@@ -24,6 +24,7 @@ class Node:
     present: bool = True  # The host takes part in this run.
     new: bool = False
     record: str | None = ""  # The record of the last passed test. If None, the host is tested only as the peer of another host.
+    client_ports: Sequence[int] = ()
 
 
 class Link(NamedTuple):

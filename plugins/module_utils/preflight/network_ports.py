@@ -21,11 +21,15 @@ SOURCES = {
 }
 #: Linux's default range for a listener that requests port 0.
 RANDOM = "32768-60999"
+#: The ports that users' machines must reach.
+CLIENT_PORTS = ("spark_rest_port", "spark_master_webui_port", "spark_connect_port")
+#: Browsers also need these ports, unless a secure cluster's masters proxy them.
+PROXIED_PORTS = ("spark_worker_webui_port", "spark_history_port")
 _SERVICE_SOURCES = {port.variable: port.sources for service in catalogue.SERVICES.values() for port in service.ports}
 
 
 def request(inventory: Inventory, host: str) -> NetworkRequest:
-    """Return the keys of SOURCES that include a host (``kinds``), and the key for each of its ports and port ranges (``ports``)."""
+    """Return the keys of SOURCES that include a host, the key for each of its ports and port ranges, and its ports for clients."""
     get = inventory.values[host].get
     groups = {group for group in catalogue.GROUPS if host in (inventory.ensemble() if group == "zookeeper" else inventory.members(group))}
     kinds = [kind for kind, members in SOURCES.items() if groups.intersection(members)]
@@ -37,7 +41,12 @@ def request(inventory: Inventory, host: str) -> NetworkRequest:
         ports.update(_application_ranges(get))
     if "spark" in kinds and as_bool(get("ssh_trust_enabled")) and as_bool(get("ssh_trust_verify")):
         ports[str(as_int(get("ssh_trust_port")) or as_int(get("ansible_port")) or 22)] = "spark"
-    return {"kinds": kinds, "ports": ports}
+    return {"kinds": kinds, "ports": ports, "client_ports": _client_ports(inventory, host)}
+
+
+def _client_ports(inventory: Inventory, host: str) -> list[int]:
+    variables = CLIENT_PORTS if as_bool(inventory.get(host, "cluster_secure")) else CLIENT_PORTS + PROXIED_PORTS
+    return sorted(port for port, variable, _, _ in listeners(inventory, host) if variable in variables)
 
 
 def _application_ranges(get: catalogue.Get) -> Iterator[tuple[str, str]]:

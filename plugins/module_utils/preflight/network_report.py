@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Nodes, outcomes, plan, tested_port
 
 SHOWN_PAIRS = 20
-#: A ufw rule can have 15 ports, and a range counts as two.
-UFW_PORTS = 7
+#: The placeholder that the user replaces in the printed rules.
+CLIENT_NETWORK = "CLIENT_NETWORK"
 
-#: Source addresses, and the ports that they must reach.
-Rule = tuple[Sequence[str], Sequence[str]]
+
+class RuleGroup(NamedTuple):
+    """Hosts with equal values get the same rules. ``firewall`` is "ufw", "firewalld ZONE" or empty."""
+
+    firewall: str
+    client_ports: tuple[int, ...]
 
 
 class Verdict(NamedTuple):
@@ -82,55 +86,63 @@ def _report(nodes: Nodes, blocked: Mapping[Link, str], firewalls: Mapping[str, s
         lines.append(f"  {labelled(source)} -> {labelled(destination)}: {', '.join(sorted(ports, key=tested_port))} ({error})")
     if len(pairs) > SHOWN_PAIRS:
         lines.append(f"  and {len(pairs) - SHOWN_PAIRS} more pairs of hosts")
-    lines.append("Allow this inbound TCP traffic in the security group or firewall. The rules list all hosts that need the ports.")
-    for (firewall, closed), names in _destinations(nodes, blocked, firewalls).items():
-        rules = _rules(nodes, closed)
-        lines.append(f"  destination {', '.join(map(labelled, names))}")
-        lines += [f"    ports {','.join(ports)}  source {','.join(f'{ip}/32' for ip in sources)}" for sources, ports in rules]
-        if firewall:
-            lines.append(f"    For {firewall.split()[0]}, run as root on {', '.join(names)}:")
-            lines += [f"      {command}" for command in _commands(firewall, rules)]
+    lines += _describe_rules(nodes, _destinations(nodes, blocked, firewalls))
     lines.append("If an address is wrong, set that host's cluster_ip. To skip this test, set preflight_network_test: false.")
     return "\n".join(lines)
 
 
-def _destinations(
-    nodes: Nodes, blocked: Iterable[Link], firewalls: Mapping[str, str]
-) -> dict[tuple[str, frozenset[tuple[str, str]]], list[str]]:
-    """Group the hosts by their firewall and their blocked entries of Node.ports."""
-    closed: dict[str, set[str]] = {}
-    sampled: dict[str, str] = {}
-    for source, destination, ports in blocked:
-        closed.setdefault(destination, set()).add(ports)
-        if "workers" in nodes[destination].kinds and "control" not in (*nodes[source].kinds, *nodes[destination].kinds):
-            sampled[ports] = firewalls[destination]
-    groups: dict[tuple[str, frozenset[tuple[str, str]]], list[str]] = {}
-    for name, node in sorted(nodes.items()):
-        # One worker represents all workers. Rules for only that worker would make the test pass, although jobs would still fail.
-        assumed = [ports for ports in sampled if ports in node.ports and "workers" in node.kinds and "control" not in node.kinds]
-        if entries := frozenset((ports, node.ports[ports]) for ports in (*closed.get(name, ()), *assumed)):
-            groups.setdefault((firewalls[name] if name in firewalls else sampled[assumed[0]], entries), []).append(name)
+def _destinations(nodes: Nodes, blocked: Collection[Link], firewalls: Mapping[str, str]) -> dict[RuleGroup, list[str]]:
+    """Group the hosts that need new rules."""
+    firewall_by_host = {link.destination: firewalls[link.destination] for link in blocked}
+    # One worker represents all workers. Rules for only that worker would make the test pass, although jobs would still fail.
+    plain_workers = {name for name, node in nodes.items() if "workers" in node.kinds and "control" not in node.kinds}
+    blocked_for_workers = {link.destination for link in blocked if "control" not in nodes[link.source].kinds}
+    samples = sorted(blocked_for_workers & plain_workers)
+    if samples:
+        for name in plain_workers:
+            firewall_by_host[name] = firewalls.get(name, firewalls[samples[0]])
+    groups: dict[RuleGroup, list[str]] = {}
+    for name, firewall in sorted(firewall_by_host.items()):
+        groups.setdefault(RuleGroup(firewall, tuple(nodes[name].client_ports)), []).append(name)
     return groups
 
 
-def _rules(nodes: Nodes, closed: Iterable[tuple[str, str]]) -> list[Rule]:
-    rules: dict[tuple[str, ...], list[str]] = {}
-    for ports, kind in sorted(closed, key=lambda entry: tested_port(entry[0])):
-        rules.setdefault(tuple(sorted({node.ip for node in nodes.values() if node.ip and kind in node.kinds})), []).append(ports)
-    return list(rules.items())
-
-
-def _commands(firewall: str, rules: Iterable[Rule]) -> Iterator[str]:
-    program, _, zone = firewall.partition(" ")
-    for sources, ports in rules:
-        loop = f"for ip in {shlex.join(sources)}; do"
+def _describe_rules(nodes: Nodes, destinations: Mapping[RuleGroup, Sequence[str]]) -> Iterator[str]:
+    """Yield the lines with the rules. The hosts get all TCP ports, because libraries such as XGBoost choose their own."""
+    addresses = sorted({node.ip for node in nodes.values() if node.ip})
+    yield "Allow this inbound TCP traffic in the security group or firewall. A subnet in place of the addresses also admits future hosts."
+    if any(group.client_ports for group in destinations):
+        yield f"Replace {CLIENT_NETWORK} with the network of your users' machines, such as 198.51.100.0/24."
+    for group, names in destinations.items():
+        yield f"  destination {', '.join(f'{name} ({nodes[name].ip})' for name in names)}"
+        yield f"    ports all  source {','.join(f'{address}/32' for address in addresses)}"
+        if group.client_ports:
+            yield f"    ports {','.join(map(str, group.client_ports))}  source {CLIENT_NETWORK}"
+        if not group.firewall:
+            continue
+        program, _, zone = group.firewall.partition(" ")
         if program == "ufw":
-            for start in range(0, len(ports), UFW_PORTS):
-                listed = ",".join(ports[start : start + UFW_PORTS]).replace("-", ":")
-                yield f"{loop} ufw prepend allow proto tcp from $ip to any port {listed}; done"
+            commands = _ufw_commands(addresses, group.client_ports)
         else:
-            command = shlex.join(["firewall-cmd", "--permanent", *([f"--zone={zone}"] if zone else [])])
-            rule = "rule family=ipv4 source address=$ip port port=$port protocol=tcp accept"
-            yield f'{loop} for port in {" ".join(ports)}; do {command} --add-rich-rule="{rule}"; done; done'
-    if program == "firewalld":
-        yield "firewall-cmd --reload"
+            commands = _firewalld_commands(addresses, group.client_ports, zone)
+        yield f"    For {program}, run as root on {', '.join(names)}:"
+        yield from (f"      {command}" for command in commands)
+
+
+def _ufw_commands(addresses: Sequence[str], client_ports: Sequence[int]) -> Iterator[str]:
+    yield f"for ip in {shlex.join(addresses)}; do ufw prepend allow proto tcp from $ip; done"
+    if client_ports:
+        yield f"ufw prepend allow proto tcp from {CLIENT_NETWORK} to any port {','.join(map(str, client_ports))}"
+
+
+def _firewalld_commands(addresses: Sequence[str], client_ports: Sequence[int], zone: str) -> Iterator[str]:
+    """Yield commands that add each rule to the running and to the permanent configuration. A reload would discard runtime-only rules."""
+    program = f"firewall-cmd --zone={shlex.quote(zone)}" if zone else "firewall-cmd"
+
+    def add_rule(rule: str) -> str:
+        return f"""for mode in '' --permanent; do {program} $mode --add-rich-rule="rule family=ipv4 {rule} accept"; done"""
+
+    yield f"for ip in {shlex.join(addresses)}; do {add_rule('source address=$ip protocol value=tcp')}; done"
+    if client_ports:
+        rule = f"source address={CLIENT_NETWORK} port port=$port protocol=tcp"
+        yield f"for port in {' '.join(map(str, client_ports))}; do {add_rule(rule)}; done"

@@ -97,10 +97,11 @@ class LayoutRequest(TypedDict):
 
 
 class NetworkRequest(TypedDict):
-    """The kinds of hosts to which a host belongs, and the kind that must reach each of its ports."""
+    """The kinds of hosts to which a host belongs, the kind that must reach each of its ports, and the ports that clients need."""
 
     kinds: list[str]
     ports: dict[str, str]
+    client_ports: list[int]
 
 
 class SizesRequest(TypedDict):
