@@ -88,7 +88,7 @@ class ActionModule(HostAction):
                     f"keys archive and checksum to a tar archive of Python {extra.version} for Linux on {machine}. "
                     "See docs/software-sources.md."
                 ) from None
-            self._compile(python, f"{directory}/lib/python{extra.version}", force=not must_unpack)
+            self.host.compile_library(directory, extra.version, force=not must_unpack)
             self._run_checked(runtimes.sync_command(directory), f"flush {directory} to disk")
         self.host.repair_python(python, install_missing=True)
         return python
@@ -106,16 +106,6 @@ class ActionModule(HostAction):
         code, output = self.host.run(shlex.join([f"{directory}/bin/python3", "-I", "-B", "-c", _VALIDATE, version]))
         if code:
             raise ValueError(output.strip().rpartition("\n")[2] or "its program does not run on this host")
-
-    def _compile(self, python: str, library: str, *, force: bool) -> None:
-        """Compile the standard library, because an archive may contain no bytecode, and jobs cannot write any. Errors are ignored.
-
-        `force` replaces existing bytecode, which a power cut during an earlier run may have truncated.
-        """
-        command = [python, "-I", "-m", "compileall", "-qq", "-x", "/tests?/|/site-packages/", library]
-        if force:
-            command.append("-f")
-        self.host.run(shlex.join(["sh", "-c", 'umask 022; exec "$@"', "sh", *command]))
 
     def _prune(self) -> None:
         selection = self.task_vars["__spark_environments_kept"]

@@ -167,5 +167,5 @@ class ActionModule(HostAction):
         self._fixup_perms2((directory, copy), execute=False)
         # Copy to a .part file and rename it. Overwriting the jar in place would corrupt it for running JVMs that have it open.
         parent, copy, part, target = map(shlex.quote, (posixpath.dirname(dest), copy, f"{dest}.part", dest))
-        prepare = f"install -d -m 0755 {parent} && install -m 0644 {copy} {part} && sync {part}"
-        self._checked_query(f"{prepare} && mv -f {part} {target} && sync {parent}", f"Installing {dest}")
+        prepare = f"install -d -m 0755 {parent} && install -m 0644 {copy} {part} && sync --data {part}"
+        self._checked_query(f"{prepare} && mv -f {part} {target} && sync --data {parent}", f"Installing {dest}")

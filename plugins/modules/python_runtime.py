@@ -9,7 +9,8 @@ DOCUMENTATION = r"""
 module: python_runtime
 short_description: Provide the Python that the cluster uses on a host
 description:
-  - Finds a supported Python, or else installs a package, or else unpacks C(python_archive). The host needs no Python beforehand.
+  - Finds a supported Python, or else installs a package, or else unpacks C(python_archive) or the pinned build.
+  - The host needs no Python beforehand.
   - Reads the variables of the C(cluster) role.
 options:
   state:

@@ -73,7 +73,8 @@ def main() -> None:
             msg=f"{marker} is missing on this host, so this master does not share the recovery directory with the first master. "
             "Mount the shared file system on every master, and run the playbook again with all masters."
         )
-    done = run_as(user, group, ["sh", "-c", 'umask 027 && mkdir -p -- "$1" && touch -- "$2" && sync -- "$2"', "sh", directory, marker])
+    script = 'umask 027 && mkdir -p -- "$1" && touch -- "$2" && sync --data -- "$2"'
+    done = run_as(user, group, ["sh", "-c", script, "sh", directory, marker])
     if done.returncode:
         module.fail_json(msg=f"The user {user} cannot create {marker}: {done.stderr.strip()}. Give this user write access to {directory}.")
     module.exit_json(changed=True, path=marker)

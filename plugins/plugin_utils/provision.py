@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 import re
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +14,13 @@ from ansible import constants
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts, platforms, python_relocation, runtimes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
+    artifacts,
+    platforms,
+    python_builds,
+    python_relocation,
+    runtimes,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import survey as surveys
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.runtimes import Plan, Request
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import Survey
@@ -29,6 +36,10 @@ _PYTHON_DATA = {"SSL_CERT_FILE": ("CA certificates", "ca-certificates"), "PYTHON
 
 class UnknownPackageError(ValueError):
     """None of the host's repositories has a package."""
+
+
+class SshdError(ValueError):
+    """sshd does not work after a package installation. No fallback may hide this error."""
 
 
 def upload_directory(action: Any) -> str:
@@ -73,6 +84,10 @@ class Provisioner:
                 raise ValueError(_tail(output) or "The host's shell returned no output.")
         return self._survey
 
+    @property
+    def _host(self) -> str:
+        return str(self._task_vars.get("inventory_hostname"))
+
     def refresh(self) -> None:
         """Discard the host information that an earlier task collected, so that the host is inspected again."""
         if self._reused:
@@ -108,17 +123,43 @@ class Provisioner:
         if not manager:
             raise ValueError(f"The host lacks {', '.join(missing)} and has none of apt-get, dnf and zypper. Install them on the host.")
         if not self._check_mode:
-            self._survey = None
-            code, output = self.run(platforms.install_command(manager, missing, cache_valid_s))
-            if code and (conflicts := platforms.conflicts(output)):
-                raise ValueError(
-                    f"{manager} cannot install {', '.join(missing)} without removing {', '.join(conflicts)}. Nothing was removed. "
-                    "Resolve the conflict manually, and run the playbook again."
-                )
-            if code:
-                error = UnknownPackageError if platforms.is_unknown_package(output) else ValueError
-                raise error(f"{manager} could not install {', '.join(missing)}: {_tail(output)}. Check the host's repositories.")
+            self._install(manager, missing, cache_valid_s)
         self._changed(f"{'would install' if self._check_mode else 'installed'} {', '.join(missing)}")
+
+    def _install(self, manager: str, names: Sequence[str], cache_valid_s: int) -> None:
+        self._survey = None
+        code, output = self._run_package_manager(manager, partial(platforms.install_command, manager, names, cache_valid_s))
+        if not code:
+            return
+        listing = ", ".join(names)
+        if platforms.SSHD_FAILED in output:
+            raise SshdError(
+                f"The installation of {listing} has upgraded OpenSSL, and sshd -t now fails: "
+                f"{_tail(output.partition(platforms.SSHD_FAILED)[2])}. New ssh logins may fail, but Ansible's connection stays open "
+                f"for 5 minutes. Repair sshd now, for example with: ansible {self._host} -b -m raw -a \"dnf -y upgrade 'openssh*'\""
+            )
+        conflicts = platforms.conflicts(output)
+        if conflicts:
+            raise ValueError(
+                f"{manager} cannot install {listing} without removing {', '.join(conflicts)}. Nothing was removed. "
+                "Resolve the conflict manually, and run the playbook again."
+            )
+        error = UnknownPackageError if platforms.is_unknown_package(output) else ValueError
+        raise error(f"{manager} could not install {listing}: {_tail(output)}. Check the host's repositories.")
+
+    def _run_package_manager(self, manager: str, command_for_wait: Callable[[int], str]) -> tuple[int, str]:
+        """Run the command that `command_for_wait` returns for a lock timeout. The first attempt does not wait, so a wait is announced."""
+        code, output = self.run(command_for_wait(0))
+        if code and platforms.lock_holder(output):
+            holder = platforms.lock_holder(output)
+            Display().display(f"{self._host}: waiting up to {platforms.LOCK_WAIT_S} s for the lock of {manager}, held by {holder}")
+            code, output = self.run(command_for_wait(platforms.LOCK_WAIT_S))
+        if code and platforms.lock_holder(output):
+            raise ValueError(
+                f"{manager} could not get its lock within {platforms.LOCK_WAIT_S} s, because {platforms.lock_holder(output)} holds it. "
+                "Wait until that process has finished, and run the playbook again."
+            )
+        return code, output
 
     def upgrade_packages(self) -> None:
         """Upgrade all packages."""
@@ -129,7 +170,7 @@ class Provisioner:
             self._changed("would upgrade the packages")
             return
         _, before = self.run(platforms.versions_command(manager))
-        code, output = self.run(platforms.upgrade_command(manager))
+        code, output = self._run_package_manager(manager, partial(platforms.upgrade_command, manager))
         if code:
             raise ValueError(f"{manager} could not upgrade the packages: {_tail(output)}. Check the host's repositories.")
         if self.run(platforms.versions_command(manager))[1] != before:
@@ -156,11 +197,18 @@ class Provisioner:
         if plan.packages:
             try:
                 return self._install_runtime(kind, preferred, wanted, cache_valid_s)
+            except SshdError:
+                raise
             except ValueError as error:
-                if not plan.archive:
+                # A host would keep the pinned build, so a temporary error must not select it.
+                has_fallback = isinstance(error, UnknownPackageError) if plan.pinned_version else bool(plan.archive)
+                if not has_fallback:
                     purpose = "" if preferred == wanted else " Preflight selected this version to match the other hosts."
                     raise ValueError(f"{error}{purpose} Alternatively, {fix}") from None
-                Display().warning(f"{self._task_vars.get('inventory_hostname')} uses {kind}_archive instead of a package. {error}")
+                replacement = "the pinned build of Python" if plan.pinned_version else f"{kind}_archive"
+                Display().warning(f"{self._host} uses {replacement} instead of a package. {error}")
+        if plan.pinned_version:
+            return self._install_pinned_build(wanted, plan, fix)
         return self._unpack(kind, wanted, plan)
 
     def _selected_version(self, kind: str) -> str:
@@ -187,7 +235,7 @@ class Provisioner:
             path = self.plan(kind, preferred).found or self.plan(kind, wanted).found
             if path:
                 return path
-        raise ValueError(" ".join(failures))
+        raise UnknownPackageError(" ".join(failures))
 
     def link(self, kind: str, target: str) -> None:
         """Point the symlink `python3` or `java` in `self.root` to `target`. `kind` is "python" or "java"."""
@@ -209,7 +257,7 @@ class Provisioner:
         """Give an unpacked Python the host's CA certificates and time zones if it finds none. Warn if the host has none either."""
         script = Path(python_relocation.__file__).read_text(encoding="utf-8")
         code, output = self.run(shlex.join([python, "-I", "-S", "-B", "-c", script, *(["--check"] if self._check_mode else [])]))
-        subject = f"{python} on {self._task_vars.get('inventory_hostname')}"
+        subject = f"{python} on {self._host}"
         if code:
             Display().warning(f"The CA certificates and time zones of {subject} could not be checked: {_tail(output)}.")
         if f"{python_relocation.MARK}changed" in output:
@@ -251,23 +299,65 @@ class Provisioner:
             self._action._remove_tmp_path(directory)
         return (_tail(output) or f"exit code {code}") if code else ""
 
+    def compile_library(self, directory: str, version: str, *, force: bool = False) -> None:
+        """Compile an unpacked Python's standard library, because an archive may contain no bytecode, and jobs cannot write any.
+
+        `force` replaces existing bytecode, which a power cut during an earlier run may have truncated. Errors are ignored.
+        """
+        command = [f"{directory}/bin/python3", "-I", "-m", "compileall", "-qq", "-x", "/tests?/|/site-packages/"]
+        command.append(f"{directory}/lib/python{version}")
+        if force:
+            command.append("-f")
+        self.run(shlex.join(["sh", "-c", 'umask 022; exec "$@"', "sh", *command]))
+
+    def _install_pinned_build(self, wanted: Request, plan: Plan, alternative: str) -> str:
+        """Download and unpack the pinned build of Python, and return the interpreter's path."""
+        version = plan.pinned_version
+        machine = self.survey["machine"]
+        Display().warning(
+            f"Hosts without a suitable Python or package get python-build-standalone {python_builds.FULL_VERSIONS[version]}, which the "
+            "controller downloads. It gets no security updates from the distribution. python_archive selects another source."
+        )
+        try:
+            urls = python_builds.urls(version, machine)
+            source, sha256 = self.fetch_archive(urls, python_builds.checksum(version, machine), Path(wanted["cache_dir"]), "")
+        except ValueError as error:
+            # The general advice to write a bundle does not apply, because a bundle has only the archives that the inventory names.
+            cause = str(error).removesuffix(_tail(artifacts.OFFLINE_HINT)).rstrip(". ")
+        else:
+            cause = self._unpack_runtime("python", wanted, plan, source, sha256)
+        if cause:
+            raise ValueError(f"The pinned build of Python {version} cannot be used: {cause}. Instead, {alternative}")
+        self.compile_library(plan.directory, version)
+        self.run(runtimes.sync_command(plan.directory))
+        self._changed(f"installed the pinned build of Python {python_builds.FULL_VERSIONS[version]} into {plan.directory}")
+        return plan.archive
+
     def _unpack(self, kind: str, wanted: Request, plan: Plan) -> str:
+        """Unpack the user's archive, and return the runtime's path."""
         source, sha256 = self._fetch(kind, wanted)
+        cause = self._unpack_runtime(kind, wanted, plan, source, sha256)
+        if cause:
+            raise ValueError(
+                f"{kind}_archive ({source.name}) cannot be used: {cause}. "
+                f"Set it to a tar archive of {kind.capitalize()} {runtimes.either(wanted[kind])} for Linux on {self.survey['machine']}."
+            )
+        self._changed(f"unpacked {source.name} into {plan.directory}")
+        return plan.archive
+
+    def _unpack_runtime(self, kind: str, wanted: Request, plan: Plan, source: Path, sha256: str) -> str:
+        """Unpack an archive and validate its runtime. Return the cause of a failure, or "". An unusable runtime is removed."""
         cause = self.unpack_archive(source, sha256, plan.directory, "python3" if kind == "python" else kind)
         self._survey = None
+        if cause:
+            return cause
         # With the link on the archive, the plan ignores the host's other installations.
         linked = {**self.survey, f"{kind}_link": plan.archive}
-        if not cause and runtimes.plan_for(kind, linked, wanted).found:
-            self._changed(f"unpacked {source.name} into {plan.directory}")
-            return plan.archive
-        if not cause:
-            version, defect = self.survey["pythons"].get(plan.archive) or (self.survey["javas"].get(plan.archive), "")
-            cause = f"it contains version {version} {defect}".strip() if version else "its program does not run on this host"
-            self.run(shlex.join(["rm", "-rf", plan.directory]))
-        raise ValueError(
-            f"{kind}_archive ({source.name}) cannot be used: {cause}. "
-            f"Set it to a tar archive of {kind.capitalize()} {runtimes.either(wanted[kind])} for Linux on {self.survey['machine']}."
-        )
+        if runtimes.plan_for(kind, linked, wanted).found == plan.archive:
+            return ""
+        version, defect = self.survey["pythons"].get(plan.archive) or (self.survey["javas"].get(plan.archive), "")
+        self.run(shlex.join(["rm", "-rf", plan.directory]))
+        return f"it contains version {version} {defect}".strip() if version else "its program does not run on this host"
 
     def _fetch(self, kind: str, wanted: Request) -> tuple[Path, str]:
         """Return the verified archive on the controller, and its SHA-256."""

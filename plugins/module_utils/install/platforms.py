@@ -133,28 +133,76 @@ def installed(output: str) -> set[str]:
     return {name.strip() for state, separator, name in lines if separator and state[1:2] == "i"}
 
 
+#: How long a command waits for another program's lock. After a first boot, unattended-upgrades can hold apt's locks for minutes.
+LOCK_WAIT_S = 600
+#: A failed `install_command` prints this marker and sshd's errors if sshd does not work after the installation.
+SSHD_FAILED = "spark-ha|sshd -t failed"
+
 # Package managers run as shell commands. Ansible's package modules need Python bindings that exist only for the default Python.
 # NEEDRESTART_SUSPEND disables the needrestart tool, which would restart the cluster's services without checking that this is safe.
-_ENVIRONMENT = "umask 022; exec </dev/null; export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 LC_ALL=C; "
-_APT = "apt-get -q -y -o DPkg::Lock::Timeout=120 -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
+_ENVIRONMENT = "umask 022; exec </dev/null; export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 LC_ALL=C\n"
+# apt-get has no option to wait for the lock of the package lists.
+_APT = """deadline=$(($(date +%s) + lock_wait_s))
+apt_get() {
+  while :; do
+    output=$(apt-get -q -y -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@" 2>&1) && return
+    code=$?
+    case $output in *"Could not get lock"*) [ "$(date +%s)" -lt $deadline ] && sleep 2 && continue ;; esac
+    printf '%s\\n' "$output" >&2
+    return $code
+  done
+}
+"""
+_ZYPPER = "export ZYPP_LOCK_TIMEOUT=$lock_wait_s\n"
+# Before RHEL 9.4, sshd rejects every login after OpenSSL has moved to another minor version, and no package dependency prevents that.
+# The query ignores excludes, so that the installation fails if OpenSSH is held back. Exact versions make every dnf version upgrade.
+_DNF_INSTALL = f"""protected=$(rpm --query --all --queryformat='%{{NAME}},')
+run_dnf() {{ dnf --setopt=install_weak_deps=False "--setopt=protected_packages=$protected" "$@"; }}
+dnf_install() {{
+  dnf -y makecache >/dev/null 2>&1  # The dry run below would reject the repositories' new keys.
+  case $(run_dnf --assumeno install "$@" 2>&1) in
+    *" openssl-libs "*) ;;
+    *) run_dnf -y install "$@"; return ;;
+  esac
+  upgrades=$(dnf -q -y --setopt=disable_excludes=all repoquery --upgrades --latest-limit=1 'openssh*') || return
+  run_dnf -y install "$@" $(printf '%s\\n' "$upgrades" | grep '^openssh') || return
+  PATH=$PATH:/usr/sbin
+  command -v sshd >/dev/null || return 0
+  errors=$(sshd -t 2>&1) || {{ echo "{SSHD_FAILED} $errors"; return 1; }}
+}}
+"""
 
 
-def install_command(manager: str, names: Sequence[str], cache_valid_s: int) -> str:
+def _preamble(manager: str, lock_wait_s: int) -> str:
+    """Return the start of a package manager's command. dnf waits for its locks by default."""
+    waiting = {"apt-get": _APT, "zypper": _ZYPPER}.get(manager, "")
+    return f"{_ENVIRONMENT}lock_wait_s={lock_wait_s:d}\n{waiting}"
+
+
+def install_command(manager: str, names: Sequence[str], cache_valid_s: int, lock_wait_s: int = LOCK_WAIT_S) -> str:
     """Return the command that installs packages without their recommended packages. It fails instead of removing a package."""
+    preamble = _preamble(manager, lock_wait_s)
     packages = shlex.join(names)
     # dnf and zypper fail on a conflict, but they remove a package that a new package obsoletes. Neither has an option like --no-remove.
     if manager == "dnf":
-        protected = "--setopt=protected_packages=\"$(rpm --query --all --queryformat='%{NAME},')\""
         # Without -q, dnf reports the repositories that it has skipped, which `is_unknown_package` needs.
-        return f"{_ENVIRONMENT}dnf -y --setopt=install_weak_deps=False {protected} install {packages}"
+        return f"{preamble}{_DNF_INSTALL}dnf_install {packages}"
     if manager == "zypper":
         install = "zypper --quiet --non-interactive install --no-recommends"
         guard = f'plan=$({install} --dry-run {packages}); case $plan in *REMOVED:*) echo "$plan"; exit 1 ;; esac'
         # Exit codes 102 and 103 recommend a restart, and 106 reports that an unrelated repository was skipped.
-        return f"{_ENVIRONMENT}{guard}; {install} {packages} || case $? in 102|103|106) ;; *) exit 1 ;; esac"
-    install = f"{_APT} --no-install-recommends --no-remove install {packages}"
+        return f"{preamble}{guard}; {install} {packages} || case $? in 102|103|106) ;; *) exit 1 ;; esac"
+    install = f"apt_get --no-install-recommends --no-remove install {packages}"
     current = f"[ $(($(date +%s) - $(stat -c %Y /var/lib/apt/lists || echo 0))) -lt {cache_valid_s:d} ]"
-    return f"{_ENVIRONMENT}{current} && {install} || {{ {_APT} update; {install}; }}"
+    return f"{preamble}{current} && {install} || {{ apt_get update; {install}; }}"
+
+
+def lock_holder(output: str) -> str:
+    """Return the process whose lock made a package manager's command fail, or "" if the command did not fail for a lock."""
+    match = re.search(r"(?:It is held by process|is locked by the application with pid) (\d+(?: \(.*?\))?)", output)
+    if match:
+        return f"process {match[1]}"
+    return "another process" if "Could not get lock" in output else ""
 
 
 _CONFLICTS = (
@@ -200,14 +248,14 @@ def is_unknown_package(output: str) -> bool:
     return reports_unknown_package(output) and all(map(reports_unknown_package, apt_errors))
 
 
-def upgrade_command(manager: str) -> str:
+def upgrade_command(manager: str, lock_wait_s: int = LOCK_WAIT_S) -> str:
     """Return the command that upgrades all packages."""
     commands = {
-        "apt-get": f"{_APT} update && {_APT} dist-upgrade",
+        "apt-get": "apt_get update && apt_get dist-upgrade",
         "dnf": "dnf -q -y --refresh upgrade",
         "zypper": "zypper --quiet --non-interactive update || case $? in 102|103) ;; *) exit 1 ;; esac",
     }
-    return _ENVIRONMENT + commands[manager]
+    return _preamble(manager, lock_wait_s) + commands[manager]
 
 
 def versions_command(manager: str) -> str:

@@ -1,10 +1,15 @@
-"""The default source of python_extra_versions: the builds of python-build-standalone that uv installs. No I/O.
+"""The pinned builds of python-build-standalone, which uv also installs. No I/O.
 
+They are the default source of python_extra_versions, and the last source for a host without a suitable Python.
 The versions and checksums are those of the download metadata in uv 0.14.0. Take updates only from a release of uv.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
+#: The minor version for a host that may have any. All supported versions of PySpark run on it.
+DEFAULT_VERSION = "3.12"
 RELEASE = "20261215"
 MIRRORS = (
     "https://releases.astral.sh/github/python-build-standalone/releases/download",
@@ -32,3 +37,11 @@ def urls(version: str, machine: str) -> list[str]:
 def checksum(version: str, machine: str) -> str:
     """Return the checksum of a minor version's archive."""
     return f"sha256:{SHA256[FULL_VERSIONS[version], machine]}"
+
+
+def select_version(allowed: Sequence[str], machine: str) -> str:
+    """Return the preferred minor version in `allowed` that has a build for `machine`, or "" if none has."""
+    available = [version for version in allowed if (FULL_VERSIONS.get(version), machine) in SHA256]
+    if DEFAULT_VERSION in available:
+        return DEFAULT_VERSION
+    return available[0] if available else ""

@@ -1,14 +1,15 @@
-"""Select the source of a host's Python and Java: an existing installation, else a package, else the user's archive. No I/O."""
+"""Select the source of a host's Python and Java: an existing installation, else a package, else an archive. No I/O."""
 
 from __future__ import annotations
 
 import re
 import shlex
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_builds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import survey as surveys
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.platforms import Package
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import PYTHONS
@@ -33,12 +34,14 @@ class Plan:
 
     ``found`` is the path of a suitable runtime that is already installed. If it is empty, ``packages`` are tried, and then ``archive``.
     A runtime's path is the interpreter for Python, and JAVA_HOME for Java. ``directory`` is where the archive is unpacked.
+    If the archive is a pinned build of python_builds.py and not the user's archive, ``pinned_version`` is its minor version.
     """
 
     found: str = ""
     packages: tuple[Package, ...] = ()
     archive: str = ""
     directory: str = ""
+    pinned_version: str = ""
 
     @property
     def expected(self) -> str:
@@ -48,7 +51,15 @@ class Plan:
     @property
     def source(self) -> str:
         """The installation source that is tried first, for use in messages."""
-        return f"the package {self.packages[0].name}" if self.packages else f"the archive into {self.directory}"
+        if self.packages:
+            return f"the package {self.packages[0].name}"
+        archive = f"the pinned build of Python {python_builds.FULL_VERSIONS[self.pinned_version]}" if self.pinned_version else "the archive"
+        return f"{archive} into {self.directory}"
+
+    @property
+    def uses_pinned_build(self) -> bool:
+        """Whether the host has no other source than the pinned build."""
+        return bool(self.pinned_version) and self.expected == self.archive
 
 
 def request(get: Callable[[str], Any], lines: Mapping[str, Mapping[str, Any]], root: str = ROOT) -> dict[str, Any]:
@@ -81,7 +92,7 @@ def plan_for(kind: str, survey: Survey, wanted: Request, interpreter: str = "") 
 def planned_version(kind: str, survey: Survey, plan: Plan) -> str:
     """Return the version that a plan provides, or an empty string if the version is unknown before the installation."""
     if not plan.found:
-        return plan.packages[0].version if plan.packages else ""
+        return plan.packages[0].version if plan.packages else plan.pinned_version
     return str(survey["pythons"][plan.found][0] if kind == "python" else survey["javas"][plan.found])
 
 
@@ -97,7 +108,38 @@ def python_plan(survey: Survey, wanted: Request, interpreter: str = "") -> Plan:
         for package in surveys.platform(survey).pythons
         if (package.version or pythons.get(package.path, [""])[0]) in ("", *wanted["python"])
     ]
-    return _plan("python", "/bin/python3", survey, wanted, usable, [*surveys.system_pythons(), *own], packages)
+    plan = _plan("python", "/bin/python3", survey, wanted, usable, [*surveys.system_pythons(), *own], packages)
+    return plan if plan.archive else _with_pinned_build(plan, survey, wanted, usable)
+
+
+def _with_pinned_build(plan: Plan, survey: Survey, wanted: Request, usable: Sequence[str]) -> Plan:
+    """Return a plan for Python with the pinned build as its last source."""
+    # A host stays on its pinned build, so that a Python that is installed later cannot change the version of only one host.
+    for version in wanted["python"]:
+        pinned = _pinned_plan([version], survey, wanted)
+        if pinned.archive in usable and pinned.archive == survey["python_link"]:
+            return replace(pinned, found=pinned.archive)
+    # A controller with a bundle downloads nothing.
+    if wanted["bundle"]:
+        return plan
+    pinned = _pinned_plan(wanted["python"], survey, wanted)
+    found = plan.found or (pinned.archive if pinned.archive in usable else "")
+    return replace(pinned, found=found, packages=plan.packages)
+
+
+def _pinned_plan(allowed: Sequence[str], survey: Survey, wanted: Request) -> Plan:
+    """Return a plan with only the pinned build. The plan is empty if there is no build for the host's architecture."""
+    version = python_builds.select_version(allowed, survey["machine"])
+    if not version:
+        return Plan()
+    directory = _archive_directory("python", wanted, python_builds.checksum(version, survey["machine"]))
+    return Plan(archive=f"{directory}/bin/python3", directory=directory, pinned_version=version)
+
+
+def _archive_directory(kind: str, wanted: Request, checksum: str) -> str:
+    """Return the directory into which an archive is unpacked, or an empty string if `checksum` is empty."""
+    digest = checksum.rpartition(":")[2].strip().lower()
+    return f"{wanted['root']}/{kind}-{digest[:12]}" if digest else ""
 
 
 def any_python(survey: Survey, interpreter: str = "") -> str:
@@ -128,9 +170,9 @@ def _plan(
     The runtime that the services already use is preferred. If it were not, installing another runtime on the host for an unrelated purpose
     could change the selection and restart the services.
     """
-    current, digest = survey[f"{kind}_link"], wanted[f"{kind}_checksum"].rpartition(":")[2].strip().lower()
-    directory = f"{wanted['root']}/{kind}-{digest[:12]}" if digest else ""
-    archive = directory + suffix if digest else ""
+    current = survey[f"{kind}_link"]
+    directory = _archive_directory(kind, wanted, wanted[f"{kind}_checksum"])
+    archive = directory + suffix if directory else ""
     if not current.startswith(f"{wanted['root']}/{kind}-"):
         order = [current, *candidates, archive]
     elif archive:
@@ -145,11 +187,14 @@ def python_problem(survey: Survey, wanted: Request) -> tuple[str, str]:
     """Return the problem and the fix for a host that has no source of Python."""
     present = [f"{path} is {' '.join(filter(None, found))}" for path, found in survey["pythons"].items()]
     versions = either(wanted["python"])
-    return (
-        f"The host needs Python {versions}, but {', '.join(present) or 'it has no Python 3'}, and {_no_package(survey)}.",
-        f"set python_archive and python_archive_checksum, install Python {versions} in /usr/bin or /usr/local/bin, "
-        "or change python_version.",
-    )
+    problem = f"The host needs Python {versions}, but {', '.join(present) or 'it has no Python 3'}, and {_no_package(survey)}."
+    fix = f"set python_archive and python_archive_checksum, install Python {versions} in /usr/bin or /usr/local/bin, "
+    fix += "or change python_version."
+    version = python_builds.select_version(wanted["python"], survey["machine"])
+    if version:
+        url = python_builds.urls(version, survey["machine"])[0]
+        fix += f" A suitable archive is {url} with the checksum {python_builds.checksum(version, survey['machine'])}."
+    return problem, fix
 
 
 def java_problem(survey: Survey, wanted: Request) -> tuple[str, str]:
@@ -175,8 +220,9 @@ def either(versions: Sequence[object]) -> str:
 
 
 # This is atomic_files.sync_tree for a host that has no Python yet.
+# Without --data, the sync of Rust's coreutils would flush all file systems in each call, which can stall ZooKeeper.
 _SYNC_TREE = rf"""sync_tree() {{
-  find "$1" \( -type f -o -type d \) -print0 | xargs -0 -r -n 64 -P {atomic_files.SYNC_THREADS} sync --
+  find "$1" \( -type f -o -type d \) -print0 | xargs -0 -r -n 64 -P {atomic_files.SYNC_THREADS} sync --data --
 }}
 """
 # A runtime has no marker file, so its directory must be complete whenever it has its final name.
@@ -192,19 +238,19 @@ for top in "$scratch/new" "$scratch"/new/* "$scratch"/new/*/*; do
   if [ -e "$dest" ] || [ -L "$dest" ]; then mv "$dest" "$scratch/old"; fi
   mv "$top" "$dest"
   if [ -e /sys/fs/selinux/enforce ]; then restorecon -R "$dest" || true; fi
-  sync -- "${dest%/*}"
+  sync --data -- "${dest%/*}"
   exit 0
 done
 echo "it contains no bin/$program"; exit 1
 """
 _LINK = r"""set -e; umask 022; mkdir -p "${2%/*}"; chmod a+rx "${2%/*}"; ln -sfn "$1" "$2.new"; mv -T "$2.new" "$2"
 if [ -e /sys/fs/selinux/enforce ]; then restorecon "${2%/*}" "$2" || true; fi
-sync -- "${2%/*}"
+sync --data -- "${2%/*}"
 """
 _DISCARD = r"""set -e; scratch=${1%/*}/.unpack-discarded
 rm -rf "$scratch"
 if [ -e "$1" ]; then mv "$1" "$scratch"; fi
-sync -- "${1%/*}"
+sync --data -- "${1%/*}"
 rm -rf "$scratch"
 """
 _DIGEST = "[0-9a-f]" * 12

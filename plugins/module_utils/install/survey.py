@@ -38,6 +38,7 @@ for name in $programs; do command -v "$name" >/dev/null && say programs "$name";
 for path in /lib/systemd/system/dbus.socket /usr/lib/systemd/system/dbus.socket; do [ -e $path ] && say programs dbus && break; done
 read -r value </proc/sys/crypto/fips_enabled && say fips "$value"
 [ -e /sys/fs/selinux/enforce ] && say selinux "$(cat /sys/fs/selinux/enforce)"
+systemctl is-active --quiet fapolicyd && say fapolicyd 1
 check_python() { path=$(command -v "$1") && [ -x "$path" ] && say pythons "$("$path" -I -c "$check" || echo '|broken')" "$1"; }
 check_java() {
   [ -x "$1/bin/java" ] || return
@@ -77,7 +78,7 @@ def parse(output: str) -> dict[str, Any] | None:
     ``pythons`` maps each interpreter to its minor version and its defect, which is empty if the interpreter is usable.
     ``javas`` maps each JAVA_HOME to its major version, and ``labels`` maps each path to its SELinux type.
     """
-    texts = ("distribution", "version", "machine", "uid", "glibc", "systemd", "fips", "selinux", "python_link", "java_link")
+    texts = ("distribution", "version", "machine", "uid", "glibc", "systemd", "fips", "selinux", "fapolicyd", "python_link", "java_link")
     found: dict[str, Any] = {**dict.fromkeys(texts, ""), "programs": [], "pythons": {}, "javas": {}, "labels": {}}
     for line in output.splitlines():
         marker, _, rest = line.partition("|")

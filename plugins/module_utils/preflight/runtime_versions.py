@@ -14,6 +14,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 
 #: Each runtime, and the variable that the warning about mixed versions names.
 RUNTIMES = {"python": "spark_python", "java": "java_version"}
+_WITHOUT_PACKAGE = {"python": "get the pinned build, or python_archive", "java": "need java_archive"}
 
 
 @dataclass(frozen=True)
@@ -64,7 +65,7 @@ def evaluate(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
             problem = f"{kind.capitalize()} differs between hosts: {listing}. {runtimes.MIXED_VERSION_EFFECTS[kind]}"
             fix = (
                 f"finish the operating system upgrade, or set {kind}_version to one version for all hosts. "
-                f"Hosts without a package of that version need {kind}_archive."
+                f"Hosts without a package of that version {_WITHOUT_PACKAGE[kind]}."
             )
             yield Problem(tuple(selected), variable, "mixed", problem, fix, warning=True)
 
@@ -99,4 +100,7 @@ def _candidates(kind: str, need: Requirements, probe: HostResult) -> Candidates:
         return Candidates(default)
     allowed = need["runtimes"]["python"] if kind == "python" else need["runtimes"]["java"]
     available = [version for version in allowed if runtimes.planned_version(kind, survey, plan(version)) == version]
+    # A host with a Python of its own does not get a pinned build only to match other hosts.
+    if not plan().uses_pinned_build:
+        available = [version for version in available if not plan(version).uses_pinned_build]
     return Candidates(default, frozenset(available))

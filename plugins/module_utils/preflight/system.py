@@ -48,6 +48,7 @@ def check_host(host: str, need: Requirements, survey: SystemSurvey, interpreter:
         *_packages(host, need, survey),
         *_pyspark(host, need, survey, interpreter),
         *_selinux(host, need, survey),
+        *_fapolicyd(host, survey),
     ]
 
 
@@ -155,7 +156,7 @@ def _pyspark(host: str, need: Requirements, survey: SystemSurvey, interpreter: s
             yield Problem((host,), "spark_python", need["spark_python"], problem, "remove spark_python, or set it to a newer Python.")
         elif newest and version_tuple(version) > version_tuple(newest):
             problem = f"This interpreter is Python {version}, which PySpark {line} does not support."
-            fix = f"for PySpark applications, select Python {newest} or older with python_version and python_archive, or with spark_python."
+            fix = f"for PySpark applications, select Python {newest} or older with python_version, or with spark_python."
             yield Problem((host,), "spark_python", need["spark_python"], problem, fix, warning=True)
 
 
@@ -171,6 +172,14 @@ def _selinux(host: str, need: Requirements, survey: SystemSurvey) -> Iterator[Pr
             fix = f"on each host, run as root: semanage fcontext -a {rule} && " + ("" if is_home else f"mkdir -p {quoted} && ")
             problem = f"SELinux is enforcing and labels this directory {label}, so {effect}."
             yield Problem((host,), variable, directory, problem, f"{fix}restorecon -Ri {quoted}", warning=True)
+
+
+def _fapolicyd(host: str, survey: SystemSurvey) -> Iterator[Problem]:
+    """Warn about a service that blocks programs which no package has installed."""
+    if survey["fapolicyd"]:
+        problem = "fapolicyd blocks programs that rpm did not install, so Spark, sparkd and jobs may fail with Operation not permitted."
+        fix = "allow the installation and work directories in /etc/fapolicyd/rules.d, or run: systemctl disable --now fapolicyd"
+        yield Problem((host,), "fapolicyd", "active", problem, fix, warning=True)
 
 
 def _archive_checksum(kind: str, wanted: RuntimesRequest) -> str:

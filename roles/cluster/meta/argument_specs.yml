@@ -550,7 +550,8 @@ argument_specs:
       python_archive:
         description: >-
           Tar archive of a relocatable Python, such as python-build-standalone, as a path on the controller or a URL.
-          It is uploaded to hosts that have no suitable Python and cannot install a package.
+          It is uploaded to hosts that have no suitable Python and cannot install a package. If empty, such hosts get the pinned build
+          of python-build-standalone.
         type: str
         default: ""
       python_archive_checksum:

@@ -196,7 +196,8 @@ def test_an_ssh_key_is_flushed_before_it_gets_its_name(monkeypatch, tmp_path):
 
 def run_with_sync(command, directory, script):
     """Run a shell command in `directory`, with a script in place of the program sync, and return the exit code."""
-    (directory / "sync").write_text(f"#!/bin/sh\n{script}\n")
+    # Without --data, the sync of Rust's coreutils flushes all file systems.
+    (directory / "sync").write_text(f'#!/bin/sh\n[ "$1" = --data ] || exit 2\nshift\n{script}\n')
     (directory / "sync").chmod(0o755)
     return subprocess.run(["/bin/sh", "-c", command], cwd=directory, env={"PATH": f"{directory}:/usr/bin:/bin"}, check=False).returncode
 

@@ -4,69 +4,35 @@ from __future__ import annotations
 
 import hashlib
 import io
-import json
-import os
-import subprocess
 import sys
 import tarfile
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
 from ansible.utils.display import Display
 from preflight_samples import complete
+from runtime_hosts import (
+    DEBIAN_21,
+    DEBIAN_25,
+    JAVA_ARCHIVE,
+    PROGRAMS,
+    PYTHON_ARCHIVE,
+    UNPACKED,
+    OldRocky,
+    cluster,
+    host,
+    need,
+    problems,
+    shell,
+    wanted,
+)
 
 from ansible_collections.spark_ha.standalone.plugins.filter.java_versions import packaged_java_home
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import platforms, runtimes, survey
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import runtimes, survey
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths_probe, runtime_versions, system
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import StorageRequest
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import VerdictResult
 from ansible_collections.spark_ha.standalone.plugins.modules.ssh_user_key import key_type
-from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner
-
-LINES = {"3.5": {"java": [17]}, "4.3": {"java": [17, 21, 25]}}
-PROGRAMS = ["sudo", "tar", "gzip", "ps", "ssh", "dbus"]
-PYTHON_ARCHIVE = {"python_archive": "python.tar", "python_archive_checksum": "sha256:" + "a" * 64}
-JAVA_ARCHIVE = {"java_archive": "java.tar", "java_archive_checksum": "sha256:" + "b" * 64}
-UNPACKED = "/opt/spark-ha/python-aaaaaaaaaaaa/bin/python3"
-DEBIAN_21, DEBIAN_25 = "/usr/lib/jvm/java-21-openjdk-amd64", "/usr/lib/jvm/java-25-openjdk-amd64"
-
-
-def host(release: str, python3: str = "", **more: Any) -> dict[str, Any]:
-    distribution, version = release.split()
-    manager = {"debian": "apt-get", "ubuntu": "apt-get", "sles": "zypper"}.get(distribution, "dnf")
-    found = survey.parse("spark-ha|complete|1") or {}
-    found |= {"distribution": distribution, "version": version, "machine": "x86_64", "systemd": "252", "glibc": "2.34"}
-    found |= {"programs": [manager, *PROGRAMS], **more}
-    found["pythons"] = {**({"/usr/bin/python3": [python3, ""]} if python3 else {}), **found["pythons"]}
-    return found
-
-
-def wanted(**variables: Any) -> dict[str, Any]:
-    request: dict[str, Any] = runtimes.request({"spark_version": "4.3.0", **variables}.get, LINES)
-    return request
-
-
-def need(spark_python: str = survey.PYTHON_LINK, **variables: Any) -> dict[str, Any]:
-    fixed = {"spark_version": "4.3.0", "java_home": "", "labelled": {}, "debian_sources": {}}
-    return {**fixed, "runtimes": wanted(**variables), "spark_python": spark_python}
-
-
-def problems(*surveys: dict[str, Any], required: Any = None, interpreter: str = "") -> list[Any]:
-    probes = {f"h{number}": {"survey": found, "interpreter": interpreter} for number, found in enumerate(surveys)}
-    return list(system.evaluate(dict.fromkeys(probes, required or need()), probes))
-
-
-def shell(command: str, directory: Path, **programs: str) -> subprocess.CompletedProcess[str]:
-    """Run a command with shell scripts in place of the named programs."""
-    (directory / "mocks").mkdir(exist_ok=True)
-    for name, script in programs.items():
-        path = directory / "mocks" / name.replace("_", "-")
-        path.write_text(f"#!/bin/sh\n{script}\n")
-        path.chmod(0o755)
-    environment = {**os.environ, "PATH": f"{directory}/mocks:/usr/bin:/bin"}
-    return subprocess.run(["/bin/sh", "-c", command], capture_output=True, text=True, check=False, env=environment)
 
 
 @pytest.mark.parametrize(
@@ -90,7 +56,8 @@ def test_a_package_is_preferred_to_an_archive(release: str, python3: str, python
 
 def test_a_release_candidate_is_not_used() -> None:
     found = host("ubuntu 22.04", "3.10", pythons={"/usr/bin/python3.11": ["3.11", "a pre-release"]})
-    (problem,) = problems(found)
+    assert runtimes.python_plan(found, wanted()).uses_pinned_build
+    (problem,) = problems(found, required=need(cluster_bundle="/srv/bundle"))
     assert problem.variable == "python_archive" and "/usr/bin/python3.11 is 3.11 a pre-release" in problem.problem
     assert runtimes.python_plan(found, wanted(**PYTHON_ARCHIVE)).expected == UNPACKED
 
@@ -152,12 +119,6 @@ def test_an_interpreter_in_a_private_directory_is_a_warning(tmp_path: Path) -> N
     found = host("debian 12", "3.11", pythons={str(python): measured["pythons"][str(python)]})
     (problem,) = problems(found, interpreter=str(python))
     assert problem.warning and "not accessible to other users" in problem.problem
-
-
-def cluster(*surveys):
-    """Return the requirements and the probes of the hosts h0, h1 and so on."""
-    probes = {f"h{number}": {"survey": found} for number, found in enumerate(surveys)}
-    return dict.fromkeys(probes, need()), probes
 
 
 def test_new_hosts_get_the_versions_that_all_hosts_can_use():
@@ -232,6 +193,13 @@ def test_selinux_labels(mode: str, label: str, count: int) -> None:
     assert all("semanage fcontext -a -t usr_t '/data/spark(/.*)?'" in problem.fix for problem in found)
 
 
+def test_an_active_fapolicyd_is_a_warning(tmp_path: Path) -> None:
+    for service, count in (("fapolicyd", 1), ("other", 0)):
+        output = shell(survey.command(root=str(tmp_path)), tmp_path, systemctl=f'[ "$*" = "is-active --quiet {service}" ]').stdout
+        found = problems(host("rocky 9", fapolicyd=survey.parse(output)["fapolicyd"]))
+        assert [(problem.variable, problem.warning) for problem in found] == [("fapolicyd", True)] * count
+
+
 def test_the_survey_reports_interpreters_and_jres(tmp_path: Path) -> None:
     (tmp_path / "java-0").mkdir()
     (tmp_path / "java-0/bin").symlink_to(tmp_path / "mocks")
@@ -266,46 +234,6 @@ def test_addresses_without_python() -> None:
     assert facts["ansible_eth0"]["ipv4"]["address"] == "192.0.2.1"
 
 
-@pytest.mark.parametrize(("exit_code", "succeeds"), [(0, True), (106, True), (104, False)])
-def test_zypper_exit_codes(tmp_path: Path, exit_code: int, succeeds: bool) -> None:
-    done = shell(platforms.install_command("zypper", ["tar"], 0), tmp_path, zypper=f"exit {exit_code}")
-    assert (done.returncode == 0) is succeeds
-
-
-ZYPPER_PLAN = "The following package is going to be REMOVED:\n  rival\n\n1 new package to install, 1 to remove.\n"
-
-
-def test_zypper_installs_nothing_if_it_would_remove_a_package(tmp_path: Path) -> None:
-    zypper = f'case "$*" in *--dry-run*) echo "{ZYPPER_PLAN}" ;; *) echo installed ;; esac'
-    done = shell(platforms.install_command("zypper", ["tar"], 0), tmp_path, zypper=zypper)
-    assert (done.returncode, platforms.conflicts(done.stdout)) == (1, ["rival"]) and "installed" not in done.stdout
-
-
-def test_dnf_protects_all_installed_packages(tmp_path: Path) -> None:
-    done = shell(platforms.install_command("dnf", ["tar"], 0), tmp_path, rpm="echo bash,rival,", dnf='echo "$@"')
-    assert "--setopt=protected_packages=bash,rival," in done.stdout.split()
-
-
-@pytest.mark.parametrize(
-    ("output", "names"),
-    [
-        ("The following packages will be REMOVED:\r\n  a b\r\n  c\r\nThe following NEW packages will be installed:\r\n  d\r\n", "a b c"),
-        (" Problem: The operation would result in removing the following protected packages: a, b\n", "a b"),
-        (" Problem: problem with installed package a-1-1.noarch\n  - conflicting requests\n", "a-1-1.noarch"),
-        (" Solution 1: deinstallation of a-1-1.noarch\n Solution 2: do not install d-1-1.noarch\n", "a-1-1.noarch"),
-        ("E: Unable to locate package d\n", ""),
-    ],
-)
-def test_conflicting_packages_are_found_in_the_output(output: str, names: str) -> None:
-    assert platforms.conflicts(output) == names.split()
-
-
-@pytest.mark.parametrize(("age", "exit_code", "calls"), [(5, 0, "tar"), (5, 100, "tar update tar"), (500, 0, "update tar")])
-def test_apt_updates_its_lists_only_when_necessary(tmp_path: Path, age: int, exit_code: int, calls: str) -> None:
-    mocks = {"apt_get": f'for last; do :; done; echo "$last"; exit {exit_code}', "date": f"echo {age}", "stat": "echo 0"}
-    assert shell(platforms.install_command("apt-get", ["tar"], 60), tmp_path, **mocks).stdout.split() == calls.split()
-
-
 @pytest.mark.parametrize("member", ["bin/java", "jdk-21/bin/java", "./a/b/bin/java", "jdk-21/bin/other"])
 def test_an_archive_is_unpacked_linked_and_removed(tmp_path: Path, member: str) -> None:
     archive, root = tmp_path / "java archive", tmp_path / "root"
@@ -328,34 +256,6 @@ def test_an_archive_is_unpacked_linked_and_removed(tmp_path: Path, member: str) 
     assert [path.name for path in root.iterdir()] == ["java-notes"]
 
 
-class OldRocky(Provisioner):  # type: ignore[misc]
-    """A host whose repository offers only python3.11."""
-
-    def __init__(self, check_mode: bool = False, selected_python: str = "") -> None:
-        self.error = "No match for argument in https://user:secret@mirror.example.com/"
-        self.state = host("rocky 9", "3.9", programs=["dnf", "tar"])
-        self.result: dict[str, Any] = {}
-        self.installs: list[str] = []
-        verdict = complete(VerdictResult, {"runtime_versions": json.dumps({"python": {"rocky": selected_python}, "java": {}})})
-        super().__init__(SimpleNamespace(), {"inventory_hostname": "rocky", "__preflight_verdict": verdict}, self.result, check_mode)
-
-    @property
-    def survey(self) -> dict[str, Any]:
-        return self.state
-
-    def interpreter(self) -> str:
-        return ""
-
-    def run(self, command: str) -> tuple[int, str]:
-        if " install " not in command:
-            return 1, "package is not installed"
-        self.installs.append(command.partition(" install ")[2])
-        if self.installs[-1] != "python3.11":
-            return 1, self.error
-        self.state["pythons"]["/usr/bin/python3.11"] = ["3.11", ""]
-        return 0, ""
-
-
 def test_the_next_package_is_tried_and_nothing_is_installed_twice() -> None:
     rocky = OldRocky()
     assert [rocky.provide("python", wanted()) for _ in range(2)] == ["/usr/bin/python3.11"] * 2
@@ -368,7 +268,7 @@ class HostWithoutTimeZones(OldRocky):
     def run(self, command: str) -> tuple[int, str]:
         if command.startswith(UNPACKED):
             return 0, "spark-ha|changed" if self.installs else "spark-ha|PYTHONTZPATH"
-        if " install tzdata" not in command or self.error:
+        if "install tzdata" not in command or self.error:
             return 1, self.error
         self.installs.append("tzdata")
         return 0, ""
@@ -413,25 +313,6 @@ def test_the_clusters_version_replaces_an_installed_one_if_its_package_exists(se
     rocky.state["pythons"][f"/usr/bin/python{installed}"] = [installed, ""]
     assert rocky.provide("python", wanted()) == "/usr/bin/python3.11"
     assert rocky.installs == [f"python{selected}"]
-
-
-@pytest.mark.parametrize(
-    ("output", "is_unknown"),
-    [
-        ("E: Unable to locate package p3.9\r\nE: Couldn't find any package by glob 'p3.9'\r\n", True),
-        ("E: Package 'p' has no installation candidate\n", True),
-        ("No match for argument: p\nError: Unable to find a match: p\n", True),
-        ("No provider of 'p' found.\n", True),
-        ("E: Could not get lock /var/lib/apt/lists/lock\nE: Unable to locate package p\n", False),
-        ("W: Failed to fetch http://mirror.example.com/InRelease\nE: Unable to locate package p\n", False),
-        ("E: Unable to locate package p\nE: You don't have enough free space\n", False),
-        ("Error: Failed to download metadata for repo 'a'\nIgnoring repositories: a\nNo match for argument: p\n", False),
-        ("Warning: Skipping repository 'a' because of the above error.\nNo provider of 'p' found.\n", False),
-        ("Could not get lock", False),
-    ],
-)
-def test_a_package_is_unknown_only_if_all_repositories_were_read(output, is_unknown):
-    assert platforms.is_unknown_package(output) is is_unknown
 
 
 def test_check_mode_installs_nothing() -> None:

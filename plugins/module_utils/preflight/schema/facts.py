@@ -17,6 +17,7 @@ class SystemSurvey(TypedDict):
     systemd: str
     fips: str
     selinux: str
+    fapolicyd: str
     python_link: str
     java_link: str
     programs: list[str]
