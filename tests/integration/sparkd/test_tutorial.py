@@ -1,4 +1,4 @@
-"""Run the tutorial's sparkd commands on a local cluster. test_docs.py checks that its make targets and playbooks exist."""
+"""Run the README's and the tutorial's sparkd commands on a local cluster. test_docs.py checks the make targets and playbooks."""
 
 import os
 import re
@@ -7,11 +7,13 @@ import subprocess
 import sys
 from pathlib import Path
 
+import readme
 from cluster_helpers import leading
 from polling import until
 from pyspark_apps import JAVA
 from spark_programs import MARGIN_S, home_of
 
+from sparkd.client import rest
 from sparkd.up import LocalCluster, Shape
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -44,6 +46,11 @@ def test_the_commands_print_what_the_tutorial_shows(tmp_path):
             # A command with output in the tutorial only reads, so it can be repeated until the cluster has reached that state.
             assert stable_parts(shown), shown
             until(lambda: stable_parts(shown) <= stable_parts(run(command)), MARGIN_S, lambda: f"{command} printed:\n{run(command)}")
+
+        first_job, first_result = readme.first_job()
+        assert run(first_job).strip() == first_result
+        (application,) = rest.connect("", shell).applications()
+        assert application["executors"]
 
         ran = set()
         for block, shown in BLOCKS:
