@@ -241,6 +241,10 @@ drills-recommended: tools-check ## Run the host-loss and partition drills on a n
 example-upgrade: tools-check ## Upgrade the example inventory of PREVIOUS_RELEASE on a new lab while jobs run (needs root)
 	@$(stage) "Upgrade of the example-" pytest -v -s -x tests/lab/upgrade
 
+.PHONY: new-ubuntu
+new-ubuntu: tools-check ## Deploy the README's inventory to hosts with sudo-rs, a sudo password and a firewall (needs root and micromamba)
+	@$(stage) "New Ubuntu hosts-" scripts/newest-ansible pytest -v -s -x tests/lab/new_ubuntu
+
 .PHONY: keycloak
 keycloak: downloads tools-check-haproxy ## Test single sign-on with Keycloak on a new lab host (needs root, Maven and oauth2-proxy)
 	@$(stage) "Keycloak-" pytest -v $(slowest) tests/lab/keycloak

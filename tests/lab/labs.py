@@ -19,6 +19,8 @@ from data_servers import spark_home
 from sparkd.client import rest
 
 ROOT = Path(__file__).resolve().parents[2]
+#: The directory of Ansible and sparkd, which is .venv/bin unless scripts/newest-ansible runs the tests.
+PROGRAMS = Path(sys.executable).parent
 #: The name and the network differ from those of `make lab` and Molecule, so that their hosts are not affected.
 LAB_NAME = "scenarios"
 NETWORK = "192.168.91"
@@ -108,7 +110,7 @@ class Lab:
         self.play("playbooks/lab/up.yml")
 
     def stop_hosts(self):
-        run(ROOT / ".venv/bin/ansible", "-i", self.inventory, "all", "-m", "meta", "-a", "reset_connection")
+        run(PROGRAMS / "ansible", "-i", self.inventory, "all", "-m", "meta", "-a", "reset_connection")
         run("podman", "stop", "--ignore", *self.hosts)
 
     def remove_hosts(self):
@@ -128,8 +130,12 @@ class Lab:
 
     def play(self, *arguments, checkout: Path = ROOT, succeeds: bool = True) -> str:
         """Run a checkout's playbook. Return the output as one line, because Ansible wraps messages."""
+        return " ".join(self.play_verbatim(*arguments, checkout=checkout, succeeds=succeeds).split())
+
+    def play_verbatim(self, *arguments, checkout: Path = ROOT, succeeds: bool = True, programs: Path | None = None) -> str:
+        """Run a checkout's playbook, and return the output. `programs` selects another installation of Ansible."""
         done = subprocess.run(
-            [checkout / ".venv/bin/ansible-playbook", "-i", self.inventory, *arguments],
+            [(programs or programs_of(checkout)) / "ansible-playbook", "-i", self.inventory, *arguments],
             cwd=checkout,
             env=os.environ | {"ANSIBLE_COLLECTIONS_PATH": f"{checkout}/collections"},
             stdin=subprocess.DEVNULL,
@@ -139,7 +145,7 @@ class Lab:
         )
         print("\nansible-playbook", *arguments, f"\n{done.stdout}")
         assert (done.returncode == 0) == succeeds, f"{arguments[0]} exited with {done.returncode}:\n{done.stdout[-6000:]}"
-        return " ".join(done.stdout.split())
+        return done.stdout
 
     def deploy(self, checkout: Path = ROOT):
         """Run site.yml, and write the client bundle of the user ada."""
@@ -148,7 +154,7 @@ class Lab:
 
     def healthy_status(self) -> dict:
         """Return the report of status.yml, and fail if the cluster is unhealthy."""
-        output = run(ROOT / ".venv/bin/ansible-playbook", "-i", self.inventory, "playbooks/status.yml", "-e", "status_format=json")
+        output = run(PROGRAMS / "ansible-playbook", "-i", self.inventory, "playbooks/status.yml", "-e", "status_format=json")
         status = json.loads(output)
         assert status["healthy"], status
         return status
@@ -165,7 +171,7 @@ class Lab:
 
     def submit(self, *arguments, cwd: Path = ROOT, bundle: str = "ada", checkout: Path = ROOT) -> str:
         """Run a checkout's `sparkd submit`, and return its output."""
-        return run(*self.bundle_command(checkout / ".venv/bin/sparkd", "submit", *arguments, bundle=bundle), cwd=cwd).strip()
+        return run(*self.bundle_command(programs_of(checkout) / "sparkd", "submit", *arguments, bundle=bundle), cwd=cwd).strip()
 
     def start_client_driver(self, program: Path, options: str, stderr) -> subprocess.Popen:
         """Start a PySpark program on this machine, as a notebook runs. Its standard input and output are pipes."""
@@ -206,6 +212,10 @@ class Lab:
         """Return the name of a driver's host, or None while the driver has no worker."""
         address = self.client.driver(driver_id)["worker_address"]
         return self.host_at(address) if address else None
+
+
+def programs_of(checkout: Path) -> Path:
+    return PROGRAMS if checkout == ROOT else checkout / ".venv/bin"
 
 
 def run(*command, cwd=ROOT, env=None, input="") -> str:
