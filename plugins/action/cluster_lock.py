@@ -21,6 +21,7 @@ from ansible import context
 from ansible.errors import AnsibleActionFail
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.lock.rules import Holder
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import without_closing_notice
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock import processes, watcher
 
@@ -60,7 +61,7 @@ class ActionModule(DocumentedAction):
 
     def _execute(self, command: str) -> str:
         result = self._low_level_execute_command(command)
-        return f"{result['stdout']}\n{result['stderr']}"
+        return f"{result['stdout']}\n{without_closing_notice(result['stderr'])}"
 
 
 def _this_run(expiry_s: int) -> Holder:

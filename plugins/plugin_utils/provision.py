@@ -24,6 +24,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import survey as surveys
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.runtimes import Plan, Request
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import Survey
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import without_closing_notice
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_result, verdict_result
 
 #: The default maximum age of apt's package lists, in seconds.
@@ -102,9 +103,7 @@ class Provisioner:
     def run(self, command: str) -> tuple[int, str]:
         """Run a shell command, and return its exit code and output."""
         result = self._action._low_level_execute_command(command, sudoable=True)
-        # Remove the "Connection closed" line that ssh prints after every command.
-        errors = re.sub(r"(Shared c|C)onnection to \S+ closed\.", "", result["stderr"])
-        return int(result["rc"]), f"{result['stdout']}\n{errors}"
+        return int(result["rc"]), f"{result['stdout']}\n{without_closing_notice(result['stderr'])}"
 
     def install_packages(self, names: Sequence[str], cache_valid_s: int = CACHE_VALID_S) -> None:
         """Install the packages in `names` that the host lacks.

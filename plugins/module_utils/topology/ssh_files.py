@@ -137,6 +137,11 @@ def explain(output: str, code: int | None) -> tuple[str, str]:
     return last, next((fix for word, fix in table.items() if word in low), "try the same login by hand with ssh -v.")
 
 
+def without_closing_notice(stderr: str) -> str:
+    """Remove the "Connection closed" line that ssh prints after every command with a terminal."""
+    return re.sub(r"(Shared c|C)onnection to \S+ closed\.", "", stderr)
+
+
 def in_one_line(said: str) -> str:
     """Return the output of ssh as one line, without the banner that precedes the details of a changed host key."""
     line = " ".join(said.split())
