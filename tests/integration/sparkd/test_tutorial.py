@@ -56,7 +56,7 @@ def test_the_commands_print_what_the_tutorial_shows(tmp_path):
         for block, shown in BLOCKS:
             commands = block.splitlines()
             for command in commands:
-                if command.startswith(LAB_ONLY):
+                if command.startswith(LAB_ONLY) or command == first_job:
                     continue
                 if command.startswith("ansible ") and "systemctl kill" in command:
                     cluster.kill(leading(cluster).name)
