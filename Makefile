@@ -7,8 +7,8 @@ MAKEFLAGS += --no-print-directory
 
 INVENTORY ?= inventory/lab
 SCENARIO ?= default
-# The commit from which `make release-check` upgrades a cluster.
-export PREVIOUS_RELEASE ?= 96581d25
+# The commit from which `make release-gate` upgrades a cluster.
+export PREVIOUS_RELEASE ?= a0cfde24
 bin := .venv/bin
 play := $(bin)/ansible-playbook -i $(INVENTORY)
 stage := scripts/stage
@@ -127,10 +127,21 @@ unit: tools-check ## Run unit tests and the fault simulation
 workloads: tools-check ## Check the scheduler's efficiency on simulated workloads
 	@$(stage) "Workload simulations" pytest -q $(call processes,cpu-bound) $(slowest) $(workload_tests)
 
+SIMULATION_SEEDS := 2000
+DATA_LOSS_SEEDS := 200
+QUEUE_SEEDS := 1000
+
 .PHONY: simulations
 simulations: tools-check ## Run the simulations with more and other seeds: make simulations SEED=5000
-	@$(stage) "Simulations-" env SPARKD_FIRST_SEED=$(SEED) SPARKD_SIM_SEEDS=2000 SPARKD_DATA_LOSS_SEEDS=200 SPARKD_QUEUE_SEEDS=1000 \
+	@$(stage) "Simulations-" env SPARKD_FIRST_SEED=$(SEED) SPARKD_SIM_SEEDS=$(SIMULATION_SEEDS) \
+	  SPARKD_DATA_LOSS_SEEDS=$(DATA_LOSS_SEEDS) SPARKD_QUEUE_SEEDS=$(QUEUE_SEEDS) \
 	  pytest -q $(call processes,cpu-bound) $(slowest) tests/simulation --ignore $(workload_tests)
+
+.PHONY: new-seeds
+new-seeds: tools-check-java ## Run a short form of simulations, fuzz and differential: make new-seeds SEED=5000
+	@$(MAKE) simulations SIMULATION_SEEDS=300 DATA_LOSS_SEEDS=30 QUEUE_SEEDS=150
+	@$(MAKE) fuzz FUZZ=100000
+	@$(MAKE) differential SEQUENCES=200
 
 FUZZ ?= 1000000
 
@@ -138,9 +149,12 @@ FUZZ ?= 1000000
 fuzz: tools-check ## Fuzz the parsers of Spark's RPC protocol: make fuzz FUZZ=20000 SEED=1
 	@$(stage) "Fuzzing-" python tests/fuzz/fuzz_rpc.py --inputs $(FUZZ) $(if $(SEED),--seed $(SEED))
 
+SEQUENCES := 1000
+
 .PHONY: differential
 differential: tools-check-java ## Compare Apache's Master with sparkd's core on 1,000 random event sequences (about 6 minutes)
-	@$(stage) "Differential test-" env SPARKD_DIFFERENTIAL=1000 pytest -q tests/integration/sparkd/test_differential.py
+	@$(stage) "Differential test-" env SPARKD_FIRST_SEED=$(SEED) SPARKD_DIFFERENTIAL=$(SEQUENCES) \
+	  pytest -q tests/integration/sparkd/test_differential.py
 
 ##@ Playbook and deployment tests
 
@@ -279,9 +293,17 @@ screenshots: tools-browser ## Regenerate docs/images from a running cluster and 
 
 ##@ Release
 
+.PHONY: release-gate
+release-gate: .venv/spark-ha-stamp ## Test the current commit for a release (hours), or run one stage: make release-gate STAGES=upgrade
+	@scripts/release-gate $(STAGES)
+
 .PHONY: release-check
-release-check: .venv/spark-ha-stamp ## Run or continue the tests that CI leaves out (many hours), or some: make release-check PARTS=upgrade
-	@scripts/release-check $(PARTS)
+release-check: .venv/spark-ha-stamp ## Run the weekly tests that passed least recently: make release-check FOR=2h; without FOR, all (a day)
+	@scripts/release-check $(if $(FOR),--for "$(FOR)") $(PARTS)
+
+.PHONY: ci
+ci:
+	@.ci/run
 
 .PHONY: release
 release: .venv/spark-ha-stamp ## Build the collection and the sparkd wheel from the last commit into dist/: make release REPOSITORY=URL

@@ -74,7 +74,10 @@ CONFIGS: list[Config] = [
 
 def chosen() -> Sequence[int]:
     given = os.environ.get("SPARKD_DIFFERENTIAL", "")
-    return [int(item) for item in given.split(",") if item] if "," in given else range(int(given or SLICE))
+    if "," in given:
+        return [int(item) for item in given.split(",") if item]
+    first = int(os.environ.get("SPARKD_FIRST_SEED", "0"))
+    return range(first, first + int(given or SLICE))
 
 
 def configs() -> Sequence[int]:

@@ -1,14 +1,12 @@
 """scripts/release-check, in a repository whose make targets only record that they ran."""
 
-import os
-import shutil
-import subprocess
-import sys
+import json
+import re
 
 import pytest
 from project import ROOT
+from release_repository import commit, create_repository, run_script
 
-GIT = "git -c user.name=test -c user.email=test@example.org -c commit.gpgsign=false"
 MAKEFILE = """\
 fuzz slow interop molecule:
 \t@echo ran $@; test "$$STOP" != $@ || kill -KILL 0; test "$$EDIT" != $@ || touch edited; test "$$FAIL" != $@
@@ -17,29 +15,15 @@ drills:
 """
 
 
-def commit(repository, *options):
-    subprocess.run([*GIT.split(), "commit", "-q", "--allow-empty", *options], cwd=repository, check=True)
-    return subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=repository, text=True)[:8]
-
-
 @pytest.fixture
 def check(tmp_path):
-    (tmp_path / "scripts").mkdir()
-    script = shutil.copy(ROOT / "scripts/release-check", tmp_path / "scripts")
-    shutil.copy(ROOT / "scripts/drills", tmp_path / "scripts")
-    (tmp_path / "collections").symlink_to(ROOT / "collections")
-    (tmp_path / "Makefile").write_text(MAKEFILE)
-    (tmp_path / ".gitignore").write_text("reports\n")
-    subprocess.run(["sh", "-c", f"git init -q && git add . && {GIT} commit -qm first"], cwd=tmp_path, check=True)
+    create_repository(tmp_path, MAKEFILE)
+    return lambda parts="fuzz slow interop", **variables: run_script(tmp_path / "scripts/release-check", parts, variables)
 
-    def run(parts="fuzz slow interop", **variables):
-        environment = {**os.environ, "MAKEFLAGS": "", "PREVIOUS_RELEASE": "HEAD", **variables}
-        command = [sys.executable, script, *parts.split()]
-        done = subprocess.run(command, env=environment, capture_output=True, text=True, start_new_session=True)
-        print(done.stdout)
-        return done.returncode, [line[4:] for line in done.stdout.splitlines() if line.startswith("ran ")]
 
-    return run
+def change_result(repository, part, **fields):
+    path = repository / f"reports/release-check/{part}.json"
+    path.write_text(json.dumps(json.loads(path.read_text()) | fields))
 
 
 def test_a_run_continues_with_the_interrupted_and_failed_parts(check):
@@ -85,3 +69,48 @@ def test_unknown_input_and_uncommitted_changes_are_rejected(check, tmp_path):
     assert check() == (2, [])
     (tmp_path / "edited").unlink()
     assert check("fuzz") == (0, ["fuzz"])
+
+
+def test_a_limited_run_starts_with_the_parts_that_passed_least_recently(check):
+    assert check("slow") == (0, ["slow"])
+    assert check("fuzz slow interop --for 0s") == (0, ["fuzz"])
+    assert check("fuzz slow interop --for 0s", FAIL="interop") == (1, ["interop"])
+    assert check("fuzz slow interop --for 1h") == (0, ["interop", "slow", "fuzz"])
+    assert check("--for 2") == (2, [])
+
+
+def test_a_limited_run_omits_a_part_that_does_not_fit_unless_it_is_first(check, tmp_path):
+    assert check()[0] == 0
+    change_result(tmp_path, "fuzz", seconds=7200)
+    change_result(tmp_path, "slow", seconds=7200)
+    assert check("fuzz slow interop --for 1h") == (0, ["fuzz", "interop"])
+
+
+def test_only_results_after_the_previous_minor_release_count_for_the_next(check, tmp_path):
+    release = commit(tmp_path, "-m", "release")
+    assert check("fuzz", PREVIOUS_RELEASE=release)[0] == 0
+    commit(tmp_path, "-m", "second")
+    assert check("slow", PREVIOUS_RELEASE=release)[0] == 0
+    commit(tmp_path, "-m", "third")
+    assert check(f"fuzz slow interop --since {release}", PREVIOUS_RELEASE=release) == (0, ["fuzz", "interop"])
+    assert check("--since typo") == (2, [])
+
+
+def test_a_result_of_release_0_6_is_read(check, tmp_path):
+    assert check("fuzz") == (0, ["fuzz"])
+    path = tmp_path / "reports/release-check/fuzz.json"
+    record = json.loads(path.read_text())
+    path.write_text(json.dumps({key: record[key] for key in ("result", "commit", "arguments", "seconds")}))
+    assert check("fuzz") == (0, [])
+
+
+def test_every_part_runs_weekly_or_in_the_gate(capsys):
+    def output(script, arguments):
+        run_script(ROOT / "scripts" / script, arguments, {})
+        return capsys.readouterr().out
+
+    weekly = output("release-check", "--weekly-names").split()
+    commands = dict(re.findall(r"(?m)^(\S+) .* make (.*)$", output("release-check", "--list")))
+    stages = " ".join(re.findall(r" make (.*)", output("release-gate", "--list")))
+    assert weekly and set(weekly) < set(commands)
+    assert all(command.split(" PREVIOUS_RELEASE")[0] in stages for part, command in commands.items() if part not in weekly)
