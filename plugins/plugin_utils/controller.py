@@ -5,9 +5,10 @@ from __future__ import annotations
 import os
 import shlex
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from importlib import metadata
 from pathlib import Path
+from typing import Any
 
 from packaging.requirements import Requirement
 from packaging.version import Version
@@ -28,6 +29,7 @@ NEEDED_BY = {
 
 def check(inventory: Inventory) -> Iterator[Problem]:
     """Find the libraries that the inventory needs and that are missing or too old, and download caches that are not writable."""
+    yield from _check_pip(inventory)
     lines = REQUIREMENTS.read_text(encoding="utf-8").splitlines()
     for line, library in ((line, Requirement(line)) for line in lines if not line.startswith("#")):
         users = [name for name in NEEDED_BY.get(library.name, ()) if any(values.get(name) for values in inventory.values.values())]
@@ -44,6 +46,25 @@ def check(inventory: Inventory) -> Iterator[Problem]:
             yield Problem(
                 hosts, "cluster_cache_dir", str(directory), f"The controller cannot store downloads, because {obstacle}.", CACHE_FIX
             )
+
+
+def _check_pip(inventory: Inventory) -> Iterator[Problem]:
+    """Report a missing pip. The problem is only a warning if an offline bundle or the cache may already have all downloads."""
+    if any(metadata.distributions(name="pip")):
+        return
+    python = shlex.quote(sys.executable)
+    problem = f"The controller's Python, {sys.executable}, needs pip to download Spark and Python packages."
+    fix = f"run: {python} -m ensurepip, or with uv: uv pip install --python {python} pip"
+    has_downloads = any(_has_downloads(values) for values in inventory.values.values())
+    yield Problem((), "pip", "not installed", problem, fix, warning=has_downloads)
+
+
+def _has_downloads(variables: Mapping[str, Any]) -> bool:
+    """Return whether a host's variables name an offline bundle, or a cache that pip has already downloaded wheels into."""
+    if variables.get("cluster_bundle"):
+        return True
+    cache = os.path.expanduser(str(variables.get("cluster_cache_dir") or ""))  # noqa: PTH111 - Path.expanduser fails for an unknown user
+    return bool(cache) and os.path.isdir(f"{cache}/wheels")  # noqa: PTH112 - Path.is_dir fails for an unreadable directory
 
 
 def writable(directory: str, variable: str) -> str:

@@ -28,6 +28,7 @@ CONTROLLER = (
     "jinja2>=3.1,<4",
     "kazoo>=2.11,<2.12",
     "paramiko>=3.5,<6",
+    "pip>=22.3",
     "uv>=0.13,<1",
 )
 FOLDERS = ("spark", "downloads", "wheels", "controller")

@@ -30,7 +30,24 @@ def test_an_old_library_is_rejected_only_if_it_is_needed(
 def test_each_missing_library_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(controller.metadata, "distributions", lambda name: [])
     problems = check(cluster_secure=True, ssh_trust_first_login_password="x", spark_python_packages=["pandas"])
-    assert {item.variable for item in problems} == set(controller.NEEDED_BY)
+    assert {item.variable for item in problems} == {*controller.NEEDED_BY, "pip"}
+
+
+def test_a_missing_pip_is_an_error_unless_the_downloads_may_exist(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    assert check(cluster_cache_dir=str(tmp_path)) == []
+    monkeypatch.setattr(controller.metadata, "distributions", lambda name: [])
+    (problem,) = check(cluster_cache_dir=str(tmp_path))
+    assert (problem.variable, problem.warning) == ("pip", False)
+    assert "-m ensurepip" in problem.fix and "uv pip install" in problem.fix
+    (problem,) = check(cluster_cache_dir=str(tmp_path), cluster_bundle="/srv/bundle")
+    assert problem.warning
+    (tmp_path / "wheels").mkdir()
+    (problem,) = check(cluster_cache_dir=str(tmp_path))
+    assert problem.warning
+
+
+def test_pip_is_a_requirement() -> None:
+    assert any(line.startswith("pip>=") for line in controller.REQUIREMENTS.read_text().splitlines())
 
 
 def test_an_unwritable_directory_is_reported_with_its_variable(tmp_path: Path) -> None:
