@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from .common import Failure, parser, program
+from .up import require_linux
 
 if TYPE_CHECKING:
     from ..up import LocalCluster
@@ -114,6 +115,7 @@ def run(argv: list[str]) -> int:
         help="recovery mode (default: zookeeper if it is available on this host)",
     )
     args = options.parse_args(argv)
+    require_linux()
     from ..client.rest import ClientError
     from ..up import UpError
 

@@ -23,6 +23,15 @@ if TYPE_CHECKING:
     from ..up import Recovery, Shape
 
 
+def require_linux() -> None:
+    """Raise Failure on another system, because a worker uses Linux's process and file functions."""
+    if sys.platform != "linux":
+        raise Failure(
+            f"a local cluster requires Linux, and this system is {sys.platform}; "
+            'deploy to Linux hosts instead (see "Deploy on your own hosts" in the README of spark-ha)'
+        )
+
+
 def _shape(args: Any) -> Shape:
     from ..config.values import memory_mb
     from ..up import Shape, UpError
@@ -154,6 +163,7 @@ def run(argv: list[str]) -> int:
     options.add_argument("--conf", action="append", default=[], metavar="K=V", help="set a configuration property for masters and workers")
     options.add_argument("--run-for", type=seconds, default=0.0, metavar="TIME", help="stop the cluster after TIME")
     args = options.parse_args(argv)
+    require_linux()
     from ..localcluster.zookeeper import MissingDependency
     from ..up import LocalCluster, Ports, UpError
 
