@@ -62,6 +62,11 @@ def run_bootstrap(directory: Path, programs: dict[str, str], selected: str = "",
         (directory / name).parent.mkdir(parents=True, exist_ok=True)
         (directory / name).write_text(f"#!/bin/sh\n{text}\n")
         (directory / name).chmod(0o755)
+    shutil.copytree(ROOT / "scripts/lib", directory / "scripts/lib", dirs_exist_ok=True)
+    link = directory / "collections/ansible_collections/spark_ha/standalone"
+    if not link.is_symlink():
+        link.parent.mkdir(parents=True)
+        link.symlink_to("missing")
     return run(
         str(directory / "scripts/bootstrap"), *groups, env={"PATH": f"{directory}/bin:{os.environ['PATH']}", "SPARK_HA_PYTHON": selected}
     )
@@ -98,6 +103,7 @@ def test_bootstrap_removes_no_package_and_shows_the_conflict(tmp_path: Path) -> 
 
 def test_make_test_needs_no_root_if_python_and_a_jdk_are_present(tmp_path: Path) -> None:
     groups = " ".join(re.findall("scripts/bootstrap (.*)", run("make", "--dry-run", "test", cwd=ROOT).stdout)).split()
+    groups.remove("--validate")
     machine = {"bin/id": "echo 1000", "bin/sudo": "exit 1", "bin/javac": "", "system": python("system")}
     assert "Creating .venv" in run_bootstrap(tmp_path, machine, "", *groups).stdout
     assert "Creating .venv" not in run_bootstrap(tmp_path, machine, "", "--dev").stdout
