@@ -1,4 +1,7 @@
-"""Run the README's and the tutorial's sparkd commands on a local cluster. test_docs.py checks the make targets and playbooks."""
+"""Run the tutorial's sparkd commands on a local cluster, and the demo that replaces the tutorial on a machine without containers.
+
+test_docs.py checks that the tutorial's make targets and playbooks exist.
+"""
 
 import os
 import re
@@ -68,3 +71,13 @@ def test_the_commands_print_what_the_tutorial_shows(tmp_path):
                     run(command)
                 ran |= set(re.findall(r"sparkd (\w+)", command))
         assert ran >= {"submit", "logs", "status", "state", "list", "kill"}
+
+
+def test_the_spark_demo_counts_words_through_a_failover(tmp_path):
+    environ = {**os.environ, "SPARK_HOME": str(home_of("4.3")), "TMPDIR": str(tmp_path)}
+    command = [sys.executable, ROOT / "scripts/lib/spark_demo.py"]
+    done = subprocess.run(command, env=environ, capture_output=True, text=True, timeout=MARGIN_S)
+    assert done.returncode == 0, done.stdout + done.stderr
+    steps = r"(app-\S+) is running tasks.*killing the leader.*is the new leader, and \1 is still RUNNING.*words are correct"
+    assert re.search(steps, done.stdout, re.DOTALL), done.stdout
+    assert list(tmp_path.glob("sparkd-demo-*")) == []
