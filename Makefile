@@ -49,9 +49,13 @@ lab-image:
 status: .venv/spark-ha-stamp ## Show the masters, workers and ZooKeeper servers; fail if the cluster is unhealthy
 	@$(play) playbooks/status.yml
 
+# The environment may use the name SPARK for something else, such as a path, so only its value 1 is taken from there.
+demo_spark = $(if $(filter environment,$(origin SPARK)),$(filter 1,$(SPARK)),$(SPARK))
+
 .PHONY: demo
-demo: .venv/spark-ha-stamp ## Run a sparkd cluster on loopback, submit a job and kill the leader (needs no root)
-	@scripts/demo
+demo: ## Run a sparkd cluster on loopback, submit a job and kill the leader (needs no root); SPARK=1 runs Spark's word count
+	@case "$(demo_spark)" in "" | 0 | 1) ;; *) echo "SPARK=$(demo_spark): the value must be 1 or 0" >&2; exit 2 ;; esac
+	@scripts/demo $(if $(filter 1,$(demo_spark)),--spark)
 
 .PHONY: down
 down: .venv/spark-ha-stamp ## Remove the lab hosts, but keep the downloads and the image
@@ -88,7 +92,7 @@ slowest := --durations 10 --durations-min 10
 processes = -n "$$(scripts/test-processes $(1))"
 
 .PHONY: test
-test: check integration-core ## Run ruff, mypy, unit tests, the fault simulation and a few tests with real ZooKeeper and Spark
+test: validate-tools check integration-core ## Run ruff, mypy, unit tests, the fault simulation and a few tests with real ZooKeeper and Spark
 
 .PHONY: test-extra
 test-extra: lint docs workloads molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root, takes up to an hour)
@@ -99,6 +103,11 @@ check: lint-python unit ## Run ruff, mypy, unit tests and the fault simulation
 .PHONY: tools
 tools:
 	@$(stage) "Tools" scripts/bootstrap --dev
+
+# `make test` needs Java only in its last stage, but must report an unsuitable machine before it installs anything.
+.PHONY: validate-tools
+validate-tools:
+	@scripts/bootstrap --validate check java
 
 # For example, tools-check-java installs the groups `check` and `java` of scripts/bootstrap.
 tools-%:
