@@ -72,6 +72,17 @@ def test_a_conflict_is_an_error_that_names_the_packages(tmp_path: Path, monkeypa
     assert "Remv" not in simulation
 
 
+def test_the_role_rejects_a_machine_that_cannot_run_containers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    # The fake sed reports Docker's default capabilities.
+    (tmp_path / "sed").write_text("#!/bin/sh\necho 00000000a80425fb\n")
+    (tmp_path / "sed").chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    (tmp_path / "play.yml").write_text(PLAY.replace("check", "main"))
+    # The invalid directory stops the role before it creates a lab, even if the tested check is missing.
+    code, output = run(ROOT / "inventory/lab", tmp_path / "play.yml", "--extra-vars", "lab_dir=/invalid")
+    assert code != 0 and "make demo SPARK=1" in " ".join(output.split()), output
+
+
 @pytest.mark.parametrize("password", ["secret", ""])
 def test_a_sudo_password_from_the_command_line_is_accepted(tmp_path: Path, password: str) -> None:
     sudo = tmp_path / "sudo"

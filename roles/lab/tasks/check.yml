@@ -2,12 +2,11 @@
 - name: Require root privileges
   ansible.builtin.import_tasks: root.yml
 
-- name: Validate the lab requirements
+- name: Validate the lab directory
   ansible.builtin.assert:
     that:
-      - _lab_has_dpkg
       - lab_dir is regex('/\.lab/' ~ lab_name ~ '$')
-    fail_msg: "{{ (_lab_bad_dir if _lab_has_dpkg else _lab_no_dpkg) | spark_ha.standalone.runnable }}"
+    fail_msg: "{{ _lab_bad_dir | spark_ha.standalone.runnable }}"
     quiet: true
   run_once: true
 

@@ -1,4 +1,23 @@
 ---
+- name: Check that containers can run on this machine
+  ansible.builtin.command:
+    argv: [sh, "{{ role_path }}/files/check-containers"]
+  vars:
+    ansible_become: false
+  register: __lab_containers
+  run_once: true
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  tags: [lab_install]
+
+- name: Stop if containers cannot run
+  ansible.builtin.fail:
+    msg: "{{ __lab_containers.stderr }}"
+  run_once: true
+  when: __lab_containers.rc != 0
+  tags: [lab_install]
+
 - name: Check that this machine can run a lab
   ansible.builtin.import_tasks: check.yml
   tags: [lab_install]

@@ -9,14 +9,16 @@ import pytest
 from project import ROOT
 
 PASSWORD = r" a 'b' \n $c "
-SUDO = 'case $1 in -kn) exit 1 ;; -S) IFS= read -r given; [ "$given" = "$(cat password)" ] ;; esac'
+SUDO = 'case $1 in -kn | -n | -nv) exit 1 ;; -S) IFS= read -r given; [ "$given" = "$(cat password)" ] ;; esac'
 
 
 def run(directory, sudo, typed):
     """Answer each prompt with the next line of `typed`. Return the exit code, and the arguments and input that Ansible got."""
     shutil.copytree(ROOT / "scripts", directory / "scripts")
     ansible = 'echo "$*" >received; [ -t 0 ] || cat >>received; env'
-    for name, text in {"id": "echo 1000", "sudo": sudo, "scripts/bootstrap": "", ".venv/bin/ansible-playbook": ansible}.items():
+    programs = {"id": "echo 1000", "sudo": sudo, ".venv/bin/ansible-playbook": ansible}
+    programs |= {"scripts/bootstrap": "", "roles/lab/files/check-containers": ""}
+    for name, text in programs.items():
         (directory / name).parent.mkdir(parents=True, exist_ok=True)
         (directory / name).write_text(f"#!/bin/sh\n{text}\n")
         (directory / name).chmod(0o755)
