@@ -84,7 +84,7 @@ def test_the_printed_firewall_rules_are_few_and_keep_runtime_rules(lab, with_pas
 def test_the_deployment_waits_for_apts_lock_and_succeeds(lab, with_password):
     # The lock is released when the second attempt starts, which is the first command that waits.
     release = "until grep -qsa 'lock_wait_s=[6]00' /proc/[0-9]*/cmdline; do sleep 1; done; sleep 5; touch /run/release-apt"
-    lab.on_host("spark-c", "rm -f /run/release-apt; touch -d @0 /var/lib/apt/lists")
+    lab.on_host("spark-c", "rm -f /run/release-apt /var/lib/apt/lists/*_*")  # A new host has no package lists.
     lab.on_host("spark-c", shlex.join(["systemd-run", "python3", "-c", HOLD_APT_LOCK]))
     lab.on_host("spark-c", shlex.join(["systemd-run", "sh", "-c", release]))
     output = lab.play("site.yml", with_password)
