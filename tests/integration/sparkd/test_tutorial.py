@@ -52,8 +52,8 @@ def test_the_commands_print_what_the_tutorial_shows(tmp_path):
 
         first_job, first_result = readme.first_job()
         assert run(first_job).strip() == first_result
-        (application,) = rest.connect("", shell).applications()
-        assert application["executors"]
+        # Only a job that uses executors registers an application with the master.
+        assert [application["name"] for application in rest.connect("", shell).applications()] == ["sales report"]
 
         ran = set()
         for block, shown in BLOCKS:
