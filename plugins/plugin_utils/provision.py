@@ -25,6 +25,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.runtimes import Plan, Request
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import Survey
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import without_closing_notice
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_result, verdict_result
 
 #: The default maximum age of apt's package lists, in seconds.
@@ -132,10 +133,16 @@ class Provisioner:
             return
         listing = ", ".join(names)
         if platforms.SSHD_FAILED in output:
+            repair = runnable(f"ansible {self._host} -b -m raw -a \"dnf -y upgrade 'openssh*'\"")
             raise SshdError(
                 f"The installation of {listing} has upgraded OpenSSL, and sshd -t now fails: "
                 f"{_tail(output.partition(platforms.SSHD_FAILED)[2])}. New ssh logins may fail, but Ansible's connection stays open "
-                f"for 5 minutes. Repair sshd now, for example with: ansible {self._host} -b -m raw -a \"dnf -y upgrade 'openssh*'\""
+                f"for 5 minutes. Repair sshd now, for example with this command, and -K if sudo needs a password: {repair}"
+            )
+        if platforms.is_openssh_excluded(output):
+            raise ValueError(
+                f"dnf cannot install {listing}, because that upgrades OpenSSL, and OpenSSH is excluded or locked. The old sshd could "
+                "then reject every login. Nothing was installed. Remove the exclude or the version lock, and run the playbook again."
             )
         conflicts = platforms.conflicts(output)
         if conflicts:

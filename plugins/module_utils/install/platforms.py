@@ -145,9 +145,9 @@ _ENVIRONMENT = "umask 022; exec </dev/null; export DEBIAN_FRONTEND=noninteractiv
 _APT = """deadline=$(($(date +%s) + lock_wait_s))
 apt_get() {
   while :; do
-    output=$(apt-get -q -y -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@" 2>&1) && return
-    code=$?
-    case $output in *"Could not get lock"*) [ "$(date +%s)" -lt $deadline ] && sleep 2 && continue ;; esac
+    code=0
+    output=$(apt-get -q -y -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@" 2>&1) || code=$?
+    case $output in *"Could not get lock"*) [ $code != 0 ] && [ "$(date +%s)" -lt $deadline ] && sleep 2 && continue ;; esac
     printf '%s\\n' "$output" >&2
     return $code
   done
@@ -195,6 +195,11 @@ def install_command(manager: str, names: Sequence[str], cache_valid_s: int, lock
     install = f"apt_get --no-install-recommends --no-remove install {packages}"
     current = f"[ $(($(date +%s) - $(stat -c %Y /var/lib/apt/lists || echo 0))) -lt {cache_valid_s:d} ]"
     return f"{preamble}{current} && {install} || {{ apt_get update; {install}; }}"
+
+
+def is_openssh_excluded(output: str) -> bool:
+    """Return whether `install_command` failed because dnf's configuration prevents the necessary upgrade of OpenSSH."""
+    return "filtered out by exclude filtering for argument: openssh" in output
 
 
 def lock_holder(output: str) -> str:

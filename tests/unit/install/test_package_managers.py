@@ -5,6 +5,7 @@ from __future__ import annotations
 import fcntl
 import os
 import shutil
+import socket
 from pathlib import Path
 
 import pytest
@@ -116,6 +117,17 @@ def test_a_broken_sshd_stops_the_run_although_an_archive_could_replace_the_packa
         rocky.provide("python", wanted(**PYTHON_ARCHIVE))
 
 
+def test_an_excluded_openssh_stops_the_run_instead_of_selecting_another_python():
+    rocky = OldRocky()
+    rocky.error = (
+        "All matches were filtered out by exclude filtering for argument: openssh-0:2-1.noarch\n"
+        "Error: Unable to find a match: openssh-0:2-1.noarch"
+    )
+    with pytest.raises(ValueError, match="OpenSSH is excluded or locked"):
+        rocky.provide("python", wanted())
+    assert rocky.installs == ["python3.12"]
+
+
 APT_LOCK = "E: Could not get lock /var/lib/apt/lists/lock. It is held by process 812 (apt-get)"
 ZYPPER_LOCK = "System management is locked by the application with pid 812 (zypper)."
 
@@ -124,16 +136,35 @@ ZYPPER_LOCK = "System management is locked by the application with pid 812 (zypp
 def test_apt_repeats_a_command_until_the_lock_is_free(tmp_path, command):
     apt_get = f'echo >>{tmp_path}/calls; [ $(wc -l <{tmp_path}/calls) -gt 3 ] || {{ echo "{APT_LOCK}" >&2; exit 100; }}'
     done = shell(command, tmp_path, apt_get=apt_get, sleep="")
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (done.returncode, done.stderr.strip()) == (0, "")
     assert len((tmp_path / "calls").read_text()) == 5
 
 
-@pytest.mark.skipif(not shutil.which("apt-get"), reason="not applicable: this system has no apt-get")
-def test_the_real_apt_names_the_holder_of_the_lock_after_the_timeout(tmp_path, monkeypatch):
+@pytest.fixture
+def real_apt(tmp_path, monkeypatch):
+    """Give this machine's apt-get an empty state, and `tmp_path`/sources.list as its only source."""
+    if not shutil.which("apt-get"):
+        pytest.skip("not applicable: this system has no apt-get")
     (tmp_path / "lists/partial").mkdir(parents=True)
     (tmp_path / "status").touch()
-    (tmp_path / "apt.conf").write_text(f'Dir::State "{tmp_path}"; Dir::State::status "{tmp_path}/status"; Dir::Cache "{tmp_path}";')
+    (tmp_path / "sources.list").touch()
+    settings = [f'{name} "{tmp_path}";' for name in ("Dir::State", "Dir::Cache", "Dir::Etc")]
+    settings += [f'Dir::State::status "{tmp_path}/status";', 'Acquire::Retries "0";', 'Acquire::http::Proxy "DIRECT";']
+    (tmp_path / "apt.conf").write_text("\n".join(settings))
     monkeypatch.setenv("APT_CONFIG", str(tmp_path / "apt.conf"))
+
+
+def test_a_package_is_not_unknown_if_the_real_apt_cannot_reach_its_mirror(tmp_path, real_apt):
+    command = platforms.install_command("apt-get", ["spark-ha-absent"], 0)
+    assert platforms.is_unknown_package(shell(command, tmp_path).stderr)
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        (tmp_path / "sources.list").write_text(f"deb http://127.0.0.1:{closed.getsockname()[1]}/ stable main\n")
+        done = shell(command, tmp_path)
+    assert "Connection refused" in done.stderr and not platforms.is_unknown_package(done.stderr)
+
+
+def test_the_real_apt_names_the_holder_of_the_lock_after_the_timeout(tmp_path, real_apt):
     with (tmp_path / "lists/lock").open("w") as lock:
         fcntl.lockf(lock, fcntl.LOCK_EX)
         done = shell(platforms.install_command("apt-get", ["spark-ha-absent"], 0, lock_wait_s=0), tmp_path)
