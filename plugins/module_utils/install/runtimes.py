@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
@@ -24,6 +24,9 @@ MIXED_VERSION_EFFECTS = {
     "python": "PySpark fails if a driver and its executors use different minor versions.",
     "java": "A jar that is compiled for the newer Java fails on the other hosts.",
 }
+
+#: The start of a pinned build's directory name. It identifies such a build even after a new release has pinned another.
+_PINNED_NAME = "python-pinned"
 
 Request = Mapping[str, Any]
 
@@ -103,43 +106,35 @@ def python_plan(survey: Survey, wanted: Request, interpreter: str = "") -> Plan:
     # if it is under `root` (/opt/spark-ha). The symlink `root`/python3 points to the selected interpreter and must not point to itself.
     own = [interpreter] if interpreter.startswith("/") and not interpreter.startswith(("/home/", "/root/", f"{wanted['root']}/")) else []
     usable = [path for path, (version, defect) in pythons.items() if version in wanted["python"] and not defect]
+    current = survey["python_link"]
+    if current.startswith(f"{wanted['root']}/{_PINNED_NAME}-") and current in usable and not wanted["python_checksum"]:
+        # The host moves from a pinned build to an installed Python only within its minor version, because all hosts need the same one.
+        usable = [path for path in usable if pythons[path][0] == pythons[current][0]]
     packages = [
         package
         for package in surveys.platform(survey).pythons
         if (package.version or pythons.get(package.path, [""])[0]) in ("", *wanted["python"])
     ]
     plan = _plan("python", "/bin/python3", survey, wanted, usable, [*surveys.system_pythons(), *own], packages)
-    return plan if plan.archive else _with_pinned_build(plan, survey, wanted, usable)
+    # A controller with a bundle downloads nothing.
+    return plan if plan.archive or wanted["bundle"] else _with_pinned_build(plan, survey, wanted, usable)
 
 
 def _with_pinned_build(plan: Plan, survey: Survey, wanted: Request, usable: Sequence[str]) -> Plan:
-    """Return a plan for Python with the pinned build as its last source."""
-    # A host stays on its pinned build, so that a Python that is installed later cannot change the version of only one host.
-    for version in wanted["python"]:
-        pinned = _pinned_plan([version], survey, wanted)
-        if pinned.archive in usable and pinned.archive == survey["python_link"]:
-            return replace(pinned, found=pinned.archive)
-    # A controller with a bundle downloads nothing.
-    if wanted["bundle"]:
-        return plan
-    pinned = _pinned_plan(wanted["python"], survey, wanted)
-    found = plan.found or (pinned.archive if pinned.archive in usable else "")
-    return replace(pinned, found=found, packages=plan.packages)
-
-
-def _pinned_plan(allowed: Sequence[str], survey: Survey, wanted: Request) -> Plan:
-    """Return a plan with only the pinned build. The plan is empty if there is no build for the host's architecture."""
-    version = python_builds.select_version(allowed, survey["machine"])
+    """Return a plan for Python with the pinned build as its last source, if there is a build for the host's architecture."""
+    version = python_builds.select_version(wanted["python"], survey["machine"])
     if not version:
-        return Plan()
-    directory = _archive_directory("python", wanted, python_builds.checksum(version, survey["machine"]))
-    return Plan(archive=f"{directory}/bin/python3", directory=directory, pinned_version=version)
+        return plan
+    directory = _archive_directory(_PINNED_NAME, wanted, python_builds.checksum(version, survey["machine"]))
+    python = f"{directory}/bin/python3"
+    found = plan.found or (python if python in usable else "")
+    return Plan(found, plan.packages, python, directory, version)
 
 
-def _archive_directory(kind: str, wanted: Request, checksum: str) -> str:
+def _archive_directory(name: str, wanted: Request, checksum: str) -> str:
     """Return the directory into which an archive is unpacked, or an empty string if `checksum` is empty."""
     digest = checksum.rpartition(":")[2].strip().lower()
-    return f"{wanted['root']}/{kind}-{digest[:12]}" if digest else ""
+    return f"{wanted['root']}/{name}-{digest[:12]}" if digest else ""
 
 
 def any_python(survey: Survey, interpreter: str = "") -> str:
@@ -254,7 +249,8 @@ sync --data -- "${1%/*}"
 rm -rf "$scratch"
 """
 _DIGEST = "[0-9a-f]" * 12
-_REMOVE = rf"""for path in "$1"/python3 "$1"/java "$1"/python-{_DIGEST} "$1"/java-{_DIGEST} "$1"/.unpack-*; do
+_REMOVE = rf"""for path in "$1"/python3 "$1"/java "$1"/.unpack-* \
+  "$1"/python-{_DIGEST} "$1"/{_PINNED_NAME}-{_DIGEST} "$1"/java-{_DIGEST}; do
   if [ -e "$path" ] || [ -L "$path" ]; then echo "spark-ha|$path"; [ -z "$2" ] || rm -rf "$path" || exit 1; fi
 done
 [ -z "$2" ] || rmdir "$1" 2>/dev/null || true

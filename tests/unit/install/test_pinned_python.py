@@ -4,6 +4,7 @@ import hashlib
 import subprocess
 import sys
 import tarfile
+from pathlib import Path
 
 import pytest
 from ansible.utils.display import Display
@@ -16,7 +17,7 @@ UBUNTU = host("ubuntu 22.04", "3.10")
 
 
 def pinned_python(version, machine="x86_64"):
-    return f"/opt/spark-ha/python-{python_builds.checksum(version, machine).removeprefix('sha256:')[:12]}/bin/python3"
+    return f"/opt/spark-ha/python-pinned-{python_builds.checksum(version, machine).removeprefix('sha256:')[:12]}/bin/python3"
 
 
 @pytest.mark.parametrize("machine", ["x86_64", "aarch64"])
@@ -36,6 +37,8 @@ def test_the_users_archive_takes_precedence():
     assert runtimes.python_plan(UBUNTU, wanted(**PYTHON_ARCHIVE)).expected == UNPACKED
     deployed = host("ubuntu 22.04", python_link=pinned_python("3.12"), pythons={pinned_python("3.12"): ["3.12", ""]})
     assert runtimes.python_plan(deployed, wanted(**PYTHON_ARCHIVE)).expected == UNPACKED
+    deployed["pythons"][UNPACKED] = ["3.13", ""]
+    assert runtimes.python_plan(deployed, wanted(**PYTHON_ARCHIVE)).found == UNPACKED
 
 
 def test_a_controller_with_a_bundle_names_the_build_instead_of_downloading_it():
@@ -45,11 +48,17 @@ def test_a_controller_with_a_bundle_names_the_build_instead_of_downloading_it():
 
 
 @pytest.mark.parametrize("bundle", ["", "/srv/bundle"])
-def test_a_host_keeps_its_build_when_another_python_is_installed(bundle):
-    build = pinned_python("3.12")
+@pytest.mark.parametrize("build", [pinned_python("3.12"), "/opt/spark-ha/python-pinned-000000000000/bin/python3"])
+def test_a_host_keeps_a_current_or_former_build_when_another_python_is_installed(build, bundle):
     deployed = host("ubuntu 22.04", python_link=build, pythons={build: ["3.12", ""], "/usr/bin/python3.11": ["3.11", ""]})
     assert runtimes.python_plan(deployed, wanted(cluster_bundle=bundle)).found == build
     assert runtimes.python_plan(deployed, wanted(cluster_bundle=bundle, python_version="3.11")).found == "/usr/bin/python3.11"
+
+
+def test_a_host_moves_to_the_distributions_python_of_the_same_version():
+    build = pinned_python("3.12")
+    upgraded = host("ubuntu 24.04", "3.12", python_link=build, pythons={build: ["3.12", ""]})
+    assert runtimes.python_plan(upgraded, wanted()).found == "/usr/bin/python3"
 
 
 def test_the_build_follows_the_other_hosts_version():
@@ -123,6 +132,8 @@ def test_the_build_is_downloaded_once_and_the_run_says_so(local_build, monkeypat
     assert "installed the pinned build" in first.result["msg"]
     assert second.provide("python", request) == python and second.result == {}
     assert len(warnings) == 1 and "python-build-standalone" in warnings[0]
+    assert first.run(runtimes.remove_command(request["root"], check_mode=False))[0] == 0
+    assert not Path(request["root"]).exists()
 
 
 def test_a_wrong_download_installs_nothing_and_names_the_alternative(local_build, tmp_path, monkeypatch):
