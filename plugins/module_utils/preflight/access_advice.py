@@ -7,6 +7,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_f
 UNREACHABLE_FIX = "start the host, correct ansible_host and ansible_port, remove the host from the inventory, or exclude it with --limit."
 # ssh lists the accepted methods in parentheses. Other programs report "Permission denied" without them.
 _REJECTED_LOGIN = ("permission denied (", "too many authentication failures", "invalid/incorrect", "failed to authenticate")
+# These lists have the messages of Ansible, sudo and sudo-rs.
+_MISSING_PASSWORD = ("missing sudo password", "a password is required", "interactive authentication is required")
+_NO_SUDO = ("sudo: not found", "sudo: command not found", "not in the sudoers", "may not run sudo", "not allowed to", "can't do that")
 
 
 def fix_for(error: str) -> str:
@@ -31,6 +34,8 @@ def fix_for(error: str) -> str:
         )
     if "incorrect sudo password" in lowered:
         return "check the sudo password of ansible_user."
-    if "sudo" in lowered or "become" in lowered or "privilege" in lowered:
+    if any(text in lowered for text in _MISSING_PASSWORD):
         return "run with --ask-become-pass (-K), or give ansible_user passwordless sudo."
+    if any(text in lowered for text in _NO_SUDO):
+        return "install sudo and allow ansible_user to run all commands with it, or log in as root."
     return ""

@@ -92,6 +92,8 @@ def _probe_failure(host: str, result: HostResult) -> Problem:
         fix = access_fix
     elif result.get("unreached"):
         fix = access_advice.UNREACHABLE_FIX
+    elif "become" in low or "privilege" in low:
+        fix = "check ansible_become_method and its password, which --ask-become-pass asks for."
     elif "python" in low or "interpreter" in low:
         fix = "remove ansible_python_interpreter, or set it to Python 3.11 or later."
     else:
