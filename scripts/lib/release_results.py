@@ -14,8 +14,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 PASSED = "passed"
-#: These variables would make a target run fewer tests.
-SELECTORS = ("MAKEFLAGS", "MOLECULE_DRILLS", "MOLECULE_LONG", "DRILLS", "FUZZ", "INTEROP", "PYTEST_ADDOPTS")
+#: These variables would make a target run fewer tests, or reuse the hosts of another commit.
+SELECTORS = ("MAKEFLAGS", "KEEP_LAB", "MOLECULE_DRILLS", "MOLECULE_LONG", "DRILLS", "FUZZ", "INTEROP", "PYTEST_ADDOPTS")
 
 
 @dataclass(frozen=True)

@@ -71,10 +71,12 @@ def test_unknown_input_and_uncommitted_changes_are_rejected(check, tmp_path):
     assert check("fuzz") == (0, ["fuzz"])
 
 
-def test_a_limited_run_starts_with_the_parts_that_passed_least_recently(check):
+def test_a_limited_run_starts_with_the_parts_that_passed_least_recently(check, tmp_path):
     assert check("slow") == (0, ["slow"])
     assert check("fuzz slow interop --for 0s") == (0, ["fuzz"])
     assert check("fuzz slow interop --for 0s", FAIL="interop") == (1, ["interop"])
+    assert check("fuzz slow interop --for 1h", FAIL="interop") == (1, ["slow", "fuzz", "interop"])
+    commit(tmp_path, "-m", "fix")
     assert check("fuzz slow interop --for 1h") == (0, ["interop", "slow", "fuzz"])
     assert check("--for 2") == (2, [])
 

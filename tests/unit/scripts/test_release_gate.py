@@ -7,7 +7,7 @@ MAKEFILE = """\
 ci new-seeds example-upgrade drills-recommended dead-host:
 \t@echo ran $@; test "$$STOP" != $@ || kill -KILL 0; test "$$EDIT" != $@ || touch edited
 \t@if test "$$TARGET" = $@; then echo "$$SUMMARY"; else echo "===== 3 passed, 1 skipped in 61.20s (0:01:01) ====="; fi
-\t@test "$$FAIL" != $@
+\t@test "$$FAIL" != $@ && test -z "$$KEEP_LAB"
 molecule:
 \t@echo ran $@; if test "$$TARGET" = $@; then echo "$$SUMMARY"; else echo "INFO     [sparkd > verify] Executed: Successful"; fi
 """
@@ -21,7 +21,7 @@ def gate(tmp_path):
 
 
 def test_the_gate_passes_after_all_stages_and_repeats_none(gate, capsys):
-    assert gate() == (0, TARGETS)
+    assert gate(KEEP_LAB="1") == (0, TARGETS)
     assert "has passed the gate" in capsys.readouterr().out
     assert gate() == gate("--list") == (0, [])
     assert gate("seeds --again") == (0, ["new-seeds"])
@@ -39,6 +39,7 @@ def test_a_failed_stage_fails_the_gate_and_is_repeated_alone(gate):
         ("dead-host", "1 skipped, 1 warning in 0.10s", "skipped"),
         ("new-seeds", "no tests ran in 0.01s", "skipped"),
         ("ci", "", "empty"),
+        ("dead-host", "", "empty"),
         ("molecule", "INFO     [sparkd > verify] Executed: Missing playbook", "empty"),
     ],
 )
