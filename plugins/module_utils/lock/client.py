@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from ..topology.ssh_files import in_one_line
 from . import commands, rules
 from .rules import Holder, HostState, Relation
 
@@ -131,4 +130,4 @@ class LockClient:
                 self.errors.pop(host, None)
                 yield host, state
             else:
-                self.errors[host] = in_one_line(output)[-MAX_ERROR_LENGTH:] or "no output"
+                self.errors[host] = " ".join(output.split())[-MAX_ERROR_LENGTH:] or "no output"

@@ -7,8 +7,6 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from enum import Enum, auto
 
-from ..preflight import access_advice
-
 RENEWALS_PER_EXPIRY = 9
 
 
@@ -142,18 +140,3 @@ def rejection(holder: Holder, state: HostState, wait_s: int) -> str:
         f"If that run has crashed, the lock expires in {remaining_s(state):.0f} s. "
         "To stop that run and take the lock, add -e lock_break=true."
     )
-
-
-def describe_unavailable(errors: Mapping[str, str]) -> str:
-    """Return the error message for a run that could lock no host. `errors` has each lock host's error."""
-    hosts_by_fix: dict[str, list[str]] = {}
-    for host, error in sorted(errors.items()):
-        hosts_by_fix.setdefault(access_advice.fix_for(error), []).append(host)
-    lines = ["Could not store the cluster lock on any master or ZooKeeper host."]
-    for fix, hosts in hosts_by_fix.items():
-        lines += [f"  {host}: {errors[host]}" for host in hosts]
-        lines.append(f"  Fix: {fix or 'check ssh, sudo and lock_cluster_file on these hosts.'}")
-    # After a failed login or sudo, the run would also fail without the lock.
-    if set(hosts_by_fix) <= {"", access_advice.UNREACHABLE_FIX}:
-        lines.append("To run without the lock, add -e lock_enabled=false.")
-    return "\n".join(lines)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import forget_host_key
 
 UNREACHABLE_FIX = "start the host, correct ansible_host and ansible_port, remove the host from the inventory, or exclude it with --limit."
@@ -39,3 +41,18 @@ def fix_for(error: str) -> str:
     if any(text in lowered for text in _NO_SUDO):
         return "install sudo and allow ansible_user to run all commands with it, or log in as root."
     return ""
+
+
+def describe_lock_failure(errors: Mapping[str, str]) -> str:
+    """Return the error message for a run that could lock no host. `errors` has each lock host's error."""
+    hosts_by_fix: dict[str, list[str]] = {}
+    for host, error in sorted(errors.items()):
+        hosts_by_fix.setdefault(fix_for(error), []).append(host)
+    lines = ["Could not store the cluster lock on any master or ZooKeeper host."]
+    for fix, hosts in hosts_by_fix.items():
+        lines += [f"  {host}: {errors[host]}" for host in hosts]
+        lines.append(f"  Fix: {fix or 'check ssh, sudo and lock_cluster_file on these hosts.'}")
+    # After a failed login or sudo, the run would also fail without the lock.
+    if set(hosts_by_fix) <= {"", UNREACHABLE_FIX}:
+        lines.append("To run without the lock, add -e lock_enabled=false.")
+    return "\n".join(lines)

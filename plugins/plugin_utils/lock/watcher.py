@@ -21,6 +21,7 @@ from ...module_utils import atomic_files
 from ...module_utils.lock import rules
 from ...module_utils.lock.client import Acquired, Blocked, Inherited, LockClient, LockLostError
 from ...module_utils.lock.rules import Holder
+from ...module_utils.preflight import access_advice
 from . import processes
 
 COMMAND_TIMEOUT_S = 30
@@ -125,7 +126,7 @@ class Watcher:
             return {"inherited": True}
 
         if not isinstance(outcome, Acquired):
-            return {"failed": True, "msg": rules.describe_unavailable(self._client.errors)}
+            return {"failed": True, "msg": access_advice.describe_lock_failure(self._client.errors)}
         errors = "; ".join(f"{host}: {error}" for host, error in sorted(self._client.errors.items()))
         notes = [f"The cluster lock is stored only on {', '.join(sorted(self._client.held))} ({errors})"] if errors else []
         if outcome.broken:
