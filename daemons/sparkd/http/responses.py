@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import sys
 from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any
@@ -125,7 +126,9 @@ def parse_json(body: bytes) -> Any:
     """Parse a body as JSON. Raises BadBody with a message that never quotes the body, which may contain secrets."""
     try:
         found = _DECODER.decode(body.decode())
-        if b"\\u" in body:
+        # Python 3.14 parses nesting that is deeper than Python code can traverse. The check raises RecursionError for such a value.
+        may_be_too_deep = body.count(b"[") + body.count(b"{") > sys.getrecursionlimit()
+        if b"\\u" in body or may_be_too_deep:
             _check_texts(found)
         return found
     except UnicodeDecodeError:
