@@ -4,7 +4,11 @@ from __future__ import annotations
 
 import contextlib
 import shlex
+import sys
 import tomllib
+from platform import python_version
+
+from packaging.specifiers import InvalidSpecifier, SpecifierSet
 
 from . import urls
 from .documents import Table, read_toml
@@ -22,7 +26,7 @@ def read(project: Project, tools: Tools) -> Locked:
     if environments and not any(tools.platform.matches(marker) for marker in environments):
         raise BuildError(f"{project.source} does not cover {tools.platform}. Add Linux to tool.uv.environments, and run `uv lock`.")
     # This option overrides .python-version, which may name a missing Python.
-    python_option = f"--python={lock.text('requires-python') or tools.python}"
+    python_option = f"--python={_select_python(lock.text('requires-python'), tools)}"
     is_checked = _check_current(project, tools, lock, python_option)
     options = ["--frozen", "--format=pylock.toml", python_option]
     options += _script_options(project) or ["--no-default-groups"]
@@ -35,6 +39,19 @@ def read(project: Project, tools: Tools) -> Locked:
 def lock_command(project: Project, _platform: Platform) -> str:
     """Return the command that writes the lock again."""
     return shlex.join(["uv", "lock", *_script_options(project)])
+
+
+def _select_python(required: str, tools: Tools) -> str:
+    """Return the interpreter or the version range for uv's option --python.
+
+    sparkd's own interpreter is preferred, because uv may not find it, and uv's search fails at an inactive shim of pyenv.
+    """
+    if not required:
+        return tools.python
+    with contextlib.suppress(InvalidSpecifier):  # uv reports an invalid range.
+        if SpecifierSet(required).contains(python_version()):
+            return sys.executable
+    return required
 
 
 def _script_options(project: Project) -> list[str]:
