@@ -101,8 +101,8 @@ class Process:
     def spawn(self, work: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
         return self.loop.create_task(work)
 
-    def _task(self, loop: asyncio.AbstractEventLoop, work: Any, context: Any = None) -> asyncio.Task[Any]:
-        task = asyncio.Task(work, loop=loop, context=context)
+    def _task(self, loop: asyncio.AbstractEventLoop, work: Any, **options: Any) -> asyncio.Task[Any]:
+        task = asyncio.Task(work, loop=loop, **options)
         self.tasks.append(task)
         if len(self.tasks) > 200:
             self.tasks = [task for task in self.tasks if not task.done()]

@@ -11,6 +11,7 @@ from functools import reduce
 from importlib import import_module
 from inspect import Parameter
 from pathlib import Path
+from types import GenericAlias
 
 SNAPSHOT = Path(__file__).with_name("released-signatures.txt")
 PAGE = Path(__file__).resolve().parents[2] / "docs/reference/python-api.md"
@@ -19,6 +20,8 @@ PROTOCOLS = ("__enter__", "__exit__", "__aenter__", "__aexit__", "__iter__", "__
 
 def parameters(value):
     """Return the parameters of a callable, such as "(a, b=, *, c=)". Return "" if the value declares no parameters of its own."""
+    if isinstance(value, GenericAlias):  # Newer Pythons report the parameters of tuple for an alias such as tuple[str, int].
+        return ""
     try:
         found = inspect.signature(value).parameters.values()
     except (TypeError, ValueError):

@@ -31,7 +31,9 @@ def assert_nothing_is_logged(module: str, **arguments) -> None:
     command = [sys.executable, "-c", MODULE, ROOT / f"plugins/modules/{module}.py"]
     done = subprocess.run(command, input=given, capture_output=True, text=True, check=False)
     assert "hunter2" not in done.stderr and done.stderr.strip().endswith("[]"), done.stderr
-    assert json.loads(done.stdout).get("changed") and "hunter2" not in done.stdout, done.stdout
+    result = json.loads(done.stdout)
+    result.pop("_ansible_new_secrets", None)  # The controller of ansible-core 2.22 removes this list, and masks its values.
+    assert result.get("changed") and "hunter2" not in str(result), done.stdout
 
 
 def test_file_contents_are_not_logged(tmp_path: Path) -> None:

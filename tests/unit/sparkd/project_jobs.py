@@ -21,6 +21,8 @@ from sparkd.processes.launching import staging
 from sparkd.shared import pip_config
 
 MINOR = "{}.{}".format(*sys.version_info)
+#: The workers have this machine's patch version, because `uv pip compile` writes that version into a pylock.toml.
+PATCH = "{}.{}.{}".format(*sys.version_info)
 UV = str(Path(sys.executable).with_name("uv"))
 MAIN = {"main.py": "import rates; print(rates.VERSION)"}
 PROJECT = ("--project", ".")
@@ -75,7 +77,7 @@ class Laptop:
 
     def __init__(self, top, url, monkeypatch, capsys):
         self.top, self.url, self._monkeypatch, self._capsys = top, url, monkeypatch, capsys
-        self.cluster = {"pythons": {f"{MINOR} x86_64 2.36": "a"}, "python_versions": [f"{MINOR}.2"], "spark_versions": ["4.3"]}
+        self.cluster = {"pythons": {f"{MINOR} x86_64 2.36": "a"}, "python_versions": [PATCH], "spark_versions": ["4.3"]}
         self.root = top / "my project"
         self.root.mkdir()
         monkeypatch.chdir(self.root)

@@ -47,7 +47,9 @@ def test_dropping_a_connection_does_not_turn_tls_off(sockets: tuple[ssl.SSLSocke
     connection = Client("127.0.0.1:1", 4.0).connection
     connection._socket = sockets[0]
     assert connection.drop()
-    assert sockets[0].cipher() is not None and sockets[1].recv(1) == b""
+    assert sockets[0].cipher() is not None
+    # A TLS read would send an alert to the closed peer, which raises BrokenPipeError in newer Pythons.
+    assert socket.socket.recv(sockets[1], 1) == b""
 
 
 def test_a_missing_file_is_a_configuration_error(tmp_path: Path) -> None:

@@ -198,7 +198,7 @@ async def test_downloads_are_shared_and_rate_limited(provider: Provider, tmp_pat
         ("plain", "not an HTTPS URL"),
         ("redirect", "status 302"),
         ("large", "larger than"),
-        ("nested", "recursion"),
+        ("nested", "while decoding a JSON array"),
         ("no keys", "no list of keys"),
         ("silent", "no response within"),
     ],

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from project_jobs import BUILT, MAIN, MINOR, PROJECT, REQUIREMENTS, UV, pyproject, run, serving, tree
+from project_jobs import BUILT, MAIN, MINOR, PATCH, PROJECT, REQUIREMENTS, UV, pyproject, run, serving, tree
 from project_jobs import laptop as laptop
 from project_jobs import online as online
 from secure_web import SecureWeb
@@ -184,8 +184,8 @@ def test_the_packages_of_pysparks_extras_are_kept(laptop, options, requirement):
 @pytest.mark.parametrize(
     ("files", "message"),
     [
-        ({"requirements.txt": 'rates==1.0 ; python_version >= "3.99"'}, f"No package in requirements.txt applies to Python {MINOR}.2"),
-        (pyproject(more='requires-python = ">=3.99"'), f"requires Python >=3.99, but the workers have Python {MINOR}.2"),
+        ({"requirements.txt": 'rates==1.0 ; python_version >= "3.99"'}, f"No package in requirements.txt applies to Python {PATCH}"),
+        (pyproject(more='requires-python = ">=3.99"'), f"requires Python >=3.99, but the workers have Python {PATCH}"),
     ],
 )
 def test_another_python_fails_a_project_and_is_a_warning_for_requirements(laptop, files, message):
