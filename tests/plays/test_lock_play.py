@@ -153,4 +153,6 @@ def test_a_failed_login_or_sudo_gets_its_own_advice(cluster, error, exit_code, f
     ssh.chmod(0o755)
     assert cluster.start("run", ansible_connection="ssh", ansible_ssh_executable=str(ssh)).wait() != 0
     output = " ".join(cluster.output("run").split())
-    assert output.count(fix) == 1 and "lock_enabled=false" not in output
+    # Ansible's default callback repeats the error. Each copy has the fix once for all hosts.
+    assert output.count(fix) == output.count("Could not store the cluster lock") > 0
+    assert "lock_enabled=false" not in output
