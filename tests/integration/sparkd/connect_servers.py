@@ -10,6 +10,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import sysconfig
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -42,7 +43,9 @@ for line in sys.stdin:
 
 def client_python() -> Path:
     """Return the Python of a cached virtual environment with the libraries that PySpark needs for Spark Connect."""
-    directory = Path(os.environ.get("SPARK_HA_CACHE") or Path.home() / ".cache" / "spark-ha") / "connect-client"
+    cache = Path(os.environ.get("SPARK_HA_CACHE") or Path.home() / ".cache" / "spark-ha")
+    # All checkouts share the cache, and PySpark rejects a worker whose minor Python version differs from the client's.
+    directory = cache / f"connect-client-{sysconfig.get_python_version()}"
     if not (directory / "complete").exists():
         subprocess.run([sys.executable, "-m", "venv", directory], check=True)
         subprocess.run([directory / "bin/python", "-m", "pip", "install", "--quiet", "--no-compile", *CLIENT_PACKAGES], check=True)
