@@ -242,7 +242,7 @@ connectors: tools-check-java-connectors ## Test S3, Iceberg, Delta Lake, Kafka a
 
 .PHONY: dead-host
 dead-host: tools-check ## Test the recipes for streams and scheduled jobs on a new secure lab that loses a host for good (needs root)
-	@$(stage) "Dead host-" pytest -v -s tests/lab/dead_host
+	@$(stage) "Dead host-" pytest -v -s tests/lab/faults/test_dead_host.py
 
 .PHONY: host-loss
 host-loss: tools-check-java ## Measure the loss of a host and disk load on a new lab with the example inventory (needs root and cc)
@@ -257,8 +257,12 @@ versions: tools-check-java ## Test extra Python and Spark versions, and job prog
 	@$(stage) "Python and Spark versions-" pytest -v -s tests/lab/versions
 
 .PHONY: drills-recommended
-drills-recommended: tools-check ## Run the host-loss and partition drills on a new lab with the example inventory (needs root)
-	@$(stage) "Recommended drills-" pytest -v -s tests/lab/drills
+drills-recommended: tools-check ## Run the drills that lose a host, a daemon or ZooKeeper on a new lab with the example inventory (needs root)
+	@$(stage) "Recommended drills-" pytest -v -s tests/lab/faults/test_recommended_drills.py
+
+.PHONY: faults
+faults: tools-check ## Run drills-recommended and dead-host on the same lab (needs root)
+	@$(stage) "Faults-" pytest -v -s $(slowest) tests/lab/faults
 
 .PHONY: example-upgrade
 example-upgrade: tools-check ## Upgrade the example inventory of PREVIOUS_RELEASE on a new lab while jobs run (needs root)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from labs import ROOT, Lab, committed_rows, until
 
-PROJECT = ROOT / "tests/lab/dead_host/project"
+PROJECT = ROOT / "tests/lab/faults/project"
 LARGE_HOST = "spark-c"
 LARGE_HOST_CORES = 6
 FAILS_ONCE = 'until test -e /srv/shared/jobs/fail; do sleep 1; done; test "$SPARKD_ATTEMPT" = 2'

@@ -1,4 +1,4 @@
-"""The recommended cluster passes the drills that lose or partition a host, with the default load and thresholds."""
+"""The recommended cluster passes the drills that lose a host, a daemon or ZooKeeper, with the default load and thresholds."""
 
 import json
 
@@ -16,12 +16,19 @@ THRESHOLDS = {
     "leader_power_cut": ("max_failover_s", 14),
     "leader_power_cut_both": ("max_failover_s", 25),
 }
+DRILLS = [*THRESHOLDS, "leader_hang", "worker_kill", "zookeeper_quorum_loss", "ensemble_data_loss", "queued_drivers_survive"]
 
 
-@pytest.mark.parametrize("drill", THRESHOLDS)
+@pytest.fixture(scope="module", autouse=True)
+def deployment(lab):
+    lab.play("site.yml")
+
+
+@pytest.mark.parametrize("drill", DRILLS)
 def test_drill_passes(lab, drill):
     lab.play(f"playbooks/drills/{drill}.yml", "-e", json.dumps({"drill_reports": str(REPORTS)}))
 
     report = json.loads(max(REPORTS.glob(f"{drill}-*/report.json")).read_text())
     assert report["verdict"] == "passed"
-    assert THRESHOLDS[drill] in [(check["name"], check["bound"]) for check in report["checks"]]
+    if drill in THRESHOLDS:
+        assert THRESHOLDS[drill] in [(check["name"], check["bound"]) for check in report["checks"]]

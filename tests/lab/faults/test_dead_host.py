@@ -16,6 +16,22 @@ SMALL = ["--executor-cores", "1", "--total-executor-cores", "1", "--working-dir"
 NIGHTLY = ["--follow", "--exclusive", "nightly", "--retries", "2", "--timeout", "3h", "--disconnect-timeout", f"{DISCONNECT_TIMEOUT_S}s"]
 STREAM = ["--supervise", "--exclusive", "orders", "--replace", "--grace-period", "60s", "--queue", "streams"]
 STREAM += ["--conf", "spark.dynamicAllocation.enabled=false"]
+VARIABLES = {
+    # With separate users, the launcher's units must enforce the disconnect timeout.
+    "spark_separate_users": True,
+    # The recipe for streams uses a queue of its own.
+    "spark_web_users": {"ada": {"role": "submitter", "queues": ["default", "streams"]}},
+    "spark_queues": {"streams": {"guarantee": 60}, "default": {"guarantee": 40, "preemptible": True}},
+    # One host must hold both jobs.
+    "spark_worker_cores": 4,
+    "spark_worker_memory": "8g",
+}
+
+
+@pytest.fixture(scope="module", autouse=True)
+def deployment(lab):
+    lab.set_variables(VARIABLES)
+    lab.deploy()
 
 
 def submit_command(lab, options, program, name, *arguments):

@@ -1,4 +1,4 @@
-"""The example's cluster on small hosts. Each host runs ZooKeeper, a master and a worker."""
+"""The example's cluster on small hosts. Each host runs ZooKeeper, a master and a worker. Each test file deploys its own variables."""
 
 import pytest
 from labs import Scenario
@@ -9,9 +9,4 @@ VARIABLES = {"lab_cpus": 2, "lab_memory": "6g"}
 
 @pytest.fixture(scope="package")
 def scenario():
-    return Scenario("drills", VARIABLES)
-
-
-@pytest.fixture(scope="package", autouse=True)
-def deployment(lab):
-    lab.play("site.yml")
+    return Scenario("faults", VARIABLES)
