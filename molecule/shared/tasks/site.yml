@@ -1,7 +1,6 @@
 ---
 # Runs site.yml (or site_playbook) as a user would, with this run's inventories (or site_inventories). Sets site_run, site_changed (recap
 # lines with changes) and site_output. If site_refuses is set, the run must fail and its output must contain that text.
-# site_checkout selects another checkout of the project.
 - name: Run site.yml
   ansible.builtin.command:
     argv: >-
@@ -22,7 +21,7 @@
       {{ (['-e', 'spark_daemons=' ~ site_daemons] if site_daemons is defined else [])
          + (['-e', 'cluster_secure=' ~ cluster_secure] if cluster_secure is defined else []) }}
     _inventories: "{{ site_inventories | default(ansible_inventory_sources) | map('regex_replace', '^', '--inventory=') | list }}"
-    site_root: "{{ site_checkout | default(lookup('ansible.builtin.env', 'MOLECULE_PROJECT_DIRECTORY')) }}"
+    site_root: "{{ lookup('ansible.builtin.env', 'MOLECULE_PROJECT_DIRECTORY') }}"
 
 - name: Verify the result of the run
   ansible.builtin.assert:

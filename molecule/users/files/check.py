@@ -30,7 +30,7 @@ OTHER = {"alice": "bob", "bob": "alice"}
 OPERATOR = "spark-ha"
 PROJECT, RUN, PRIVATE = Path(__file__).with_name("project"), Path("/srv/shared/run"), Path("/etc/spark/users")
 WORK, HISTORY, WAREHOUSE = Path("/var/lib/spark/work"), Path("/srv/shared/history"), Path("/srv/shared/warehouse")
-BUNDLE, RECORDS = Path("/srv/shared/bundle"), Path("/root/records")
+BUNDLE = Path("/srv/shared/bundle")
 HOSTS_TOKEN, PROBE_TOKEN = Path("/etc/spark/operator.token"), Path("/etc/spark-ha/access/token")
 EXPOSED = (HOSTS_TOKEN, Path("/etc/spark-ha/tls/web-ca.pem"), Path("/var/lib/spark/secrets/cluster.secret"))
 SMALL = "--driver-memory 512m --executor-memory 512m --executor-cores 1"
@@ -482,65 +482,6 @@ def users_are_off() -> None:
     expect(json.loads(Path("/root/switch").read_text())["credentials"] == credentials(), "a credential was replaced")
     expect(runs_as(ACCOUNTS["alice"]).stdout.strip() == "spark" and not PRIVATE.exists())
     expect([status_with(shell("root", f"sparkd token --subject {name}").stdout) for name in ACCOUNTS] == [200, 403])
-
-
-def records() -> dict[str, list[Any]]:
-    """Return the fields of all workers, drivers and applications that an upgrade must keep."""
-    found, fields = state(), ("state", "owner", "starttime", "worker", "cores", "memory")
-    kinds = ("workers", "activedrivers", "completeddrivers", "activeapps", "completedapps")
-    return {entry["id"]: [entry.get(field) for field in fields] for kind in kinds for entry in found[kind]}
-
-
-def submit_project(options: str) -> str:
-    """Upload and submit a project with bob's client bundle, and return the driver's id."""
-    submit = f"sparkd submit {SMALL} --total-executor-cores 1 {options} --working-dir . --py short.py -- account"
-    return shell(ACCOUNTS["bob"], f". {BUNDLE}/env.sh && cd {PROJECT} && {submit}").stdout.strip()
-
-
-def expect_project_result(driver: str) -> None:
-    """Verify with bob's client bundle that a driver of submit_project finishes under his account."""
-    output = shell(ACCOUNTS["bob"], f". {BUNDLE}/env.sh && sparkd status --wait {driver} && sparkd logs {driver} 2>&1").stdout
-    expect(f"result {ACCOUNTS['bob']}" in output, output[-3000:])
-
-
-def before_upgrade() -> None:
-    """Queue a project that needs an idle worker and a driver that fits on no worker, and record the cluster's state."""
-    project = submit_project(f"--driver-cores {state()['workers'][0]['cores']}")
-    (RUN / "project").write_text(project)
-    shell(OPERATOR, "sparkd submit --memory 64m --cores 64 -- /bin/true")
-    before = records()
-    expect(before[project][0] == "SUBMITTED", before)
-    expect({values[0] for name, values in before.items() if name.startswith("driver")} == {"SUBMITTED", "RUNNING", "FINISHED"}, before)
-    RECORDS.write_text(json.dumps(before))
-
-
-@everywhere
-def daemons_are_current() -> None:
-    """Verify that the master and the worker have started since sparkd was installed, and record the leader."""
-    installed = Path("/opt/sparkd/current").lstat().st_mtime
-    for unit in ("spark-master", "spark-worker"):
-        expect(Path(f"/run/{unit}/started-with").stat().st_mtime > installed, f"{unit} runs the previous release")
-    (RUN / f"{HERE}.leader").write_text(state()["leader"])
-
-
-def records_are_kept() -> None:
-    """Verify that the state from before the upgrade is complete."""
-    before, after = json.loads(RECORDS.read_text()), records()
-    expect(before == after, before, after)
-
-
-def queued_project_ran() -> None:
-    """Verify the result of the project that was queued during the upgrade."""
-    expect_project_result((RUN / "project").read_text())
-
-
-def backup_is_restored() -> None:
-    """Verify that the drivers from before the upgrade are back with their owners, and that the old client bundle runs a project."""
-    before, after = json.loads(RECORDS.read_text()), records()
-    for name in (name for name in before if name.startswith("driver")):
-        ended, owner = before[name][:2]
-        expect(after[name][:2] == ["FINISHED" if ended == "FINISHED" else "UNKNOWN", owner], name, before[name], after[name])
-    expect_project_result(submit_project(""))
 
 
 if __name__ == "__main__":

@@ -8,10 +8,10 @@ from labs import ROOT, Scenario, run
 from .workload import LARGE_HOST, LARGE_HOST_CORES, Workload
 
 VARIABLES = {
-    # A user's account, secret and client bundle must survive the upgrade.
+    # The users' accounts, secrets and client bundles must survive the upgrade.
     "spark_separate_users": True,
-    "spark_web_users": {"ada": {"role": "submitter"}},
-    # Only the large host can run the job that is retried, so the retry stays queued while that host is drained.
+    "spark_web_users": {"ada": {"role": "submitter"}, "bob": {"role": "submitter"}},
+    # Only the large host can run the retry and the queued project, so both stay queued while that host is drained.
     "spark_worker_cores": f"{{{{ {LARGE_HOST_CORES} if inventory_hostname == '{LARGE_HOST}' else 4 }}}}",
     # Each worker would otherwise offer this machine's memory.
     "spark_worker_memory": "6g",

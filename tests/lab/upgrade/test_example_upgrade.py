@@ -4,7 +4,9 @@ The tests run in order on one lab. Users keep the previous release's sparkd and 
 """
 
 import re
+import shlex
 import shutil
+import time
 
 import pytest
 import yaml
@@ -15,6 +17,10 @@ from sparkd import __version__
 from .workload import LARGE_HOST, PROJECT, installed_sparkd
 
 SETTINGS = "group_vars/all/main.yml"
+#: Fails if a daemon started before sparkd was installed.
+DAEMONS_ARE_CURRENT = """
+for unit in spark-master spark-worker; do test $(stat -c %Y /run/$unit/started-with) -ge $(stat -c %Y /opt/sparkd/current); done
+"""
 
 
 def settings_in_the_changelog(sign):
@@ -33,20 +39,54 @@ def upgrade(lab):
     assert (f"sparkd {__version__} was installed" in output) == (installed_sparkd(lab) != before)
     assert f"Release: spark-ha {__version__}" in output
     assert deployment_warnings(lab) == []
+    for host in lab.hosts:
+        lab.on_host(host, DAEMONS_ARE_CURRENT)
+
+
+def kill_the_leader(lab):
+    """Kill the leader's process, and wait until its fence has removed the latch and another master leads."""
+    host = lab.leader()
+    since = time.time()
+    lab.on_host(host, "systemctl kill --signal=KILL --kill-who=main spark-master")
+    until(lambda: "event=fence result='fenced'" in lab.on_host(host, f"journalctl -t spark-master -S @{since:.3f}"), "the fence")
+    assert lab.leader() != host
+    until(lambda: all(worker["connected"] for worker in lab.client.workers()), "the workers to reconnect")
+
+
+def readable_by(lab, host, account, paths):
+    script = 'for path; do if test -r "$path"; then echo "$path"; fi; done'
+    return lab.on_host(host, shlex.join(["runuser", "-u", account, "--", "sh", "-c", script, "sh", *paths])).split()
 
 
 @pytest.mark.lab_first
 def test_work_continues_through_an_upgrade_with_an_unchanged_inventory(lab, workload):
-    queued = workload.state(workload.retried)
-    assert queued in ("SUBMITTED", "RELAUNCHING")
+    assert {workload.state(workload.retried), workload.state(workload.project)} <= {"SUBMITTED", "RELAUNCHING"}
+    records = workload.records()
+    jvms = workload.jvms()
     upgrade(lab)
+    kill_the_leader(lab)
     workload.expect_that_the_stream_continues()
-    assert workload.state(workload.retried) == queued
+    workload.expect_new_rows("client-mode")
+    assert workload.records() == records
+    assert workload.jvms() == jvms and any(jvms.values())
+    workload.stop_client_mode_stream()
 
     lab.play("playbooks/drain.yml", "-e", f"drain={LARGE_HOST} drain_undo=true")
-    until(lambda: workload.state(workload.retried) == "FINISHED", "the retry")
+    until(lambda: workload.state(workload.retried) == workload.state(workload.project) == "FINISHED", "the queued jobs")
     assert lab.client.driver(workload.retried)["attempt"] == 2
+    workload.expect_batch_rows("queued")
     workload.expect_that_a_batch_runs("upgraded")
+
+
+@pytest.mark.lab_first
+def test_the_files_of_old_and_new_jobs_are_private(lab, workload):
+    new_job = workload.submit("--wait", "--", "sh", "-c", "echo secret | tee result")
+    for job in (workload.stream, new_job):
+        host = lab.driver_host(job)
+        work = lab.on_host(host, f"find /var/lib/spark/work/{job} -type f").split()
+        credentials = ["/etc/spark/users/spark-ada/token", "/var/lib/spark/secrets/cluster.secret", "/etc/spark-master/rest.key"]
+        assert work and readable_by(lab, host, "root", credentials) == credentials
+        assert readable_by(lab, host, "spark-bob", work + credentials) == []
 
 
 @pytest.mark.lab_first
@@ -108,6 +148,7 @@ def test_the_previous_backup_rebuilds_the_cluster(lab, workload):
     lab.play("playbooks/destroy.yml", "-e", "destroy_confirm=example destroy_data=true")
     lab.play("site.yml", "-e", f"@{workload.backup}")
     lab.play("playbooks/restore.yml", "-e", f"restore_from={workload.backup}")
-    assert {driver["id"] for driver in lab.client.drivers()} == {workload.finished, workload.retried, workload.stream}
-    assert workload.state(workload.finished) == "FINISHED"
+    unfinished = dict.fromkeys((workload.retried, workload.project, workload.stream), ("UNKNOWN", "ada"))
+    restored = {driver["id"]: (driver["state"], driver["owner"]) for driver in lab.client.drivers()}
+    assert restored == {workload.finished: ("FINISHED", "ada")} | unfinished
     workload.expect_that_a_batch_runs("restored")

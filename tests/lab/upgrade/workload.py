@@ -1,6 +1,8 @@
 """The jobs that run through the upgrade."""
 
 import json
+import shlex
+import shutil
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -9,6 +11,10 @@ from labs import ROOT, Lab, committed_rows, until
 PROJECT = ROOT / "tests/lab/faults/project"
 LARGE_HOST = "spark-c"
 LARGE_HOST_CORES = 6
+CLIENT_HOST = "spark-b"
+ONE_CORE = ["--executor-cores", "1", "--total-executor-cores", "1"]
+#: An upgrade must keep these fields of each driver, application and worker.
+KEPT_FIELDS = ("state", "owner", "submitted_ms", "worker", "attempt", "name", "cores", "memory")
 FAILS_ONCE = 'until test -e /srv/shared/jobs/fail; do sleep 1; done; test "$SPARKD_ATTEMPT" = 2'
 
 
@@ -18,7 +24,10 @@ def installed_sparkd(lab):
 
 
 class Workload:
-    """A finished job, a queued retry, a running stream and their backup, all created with the checkout `previous`."""
+    """A finished job, a queued retry, a queued project, two running streams and a backup, all created with the checkout `previous`.
+
+    One stream runs in cluster mode from ada's client bundle. The other runs in client mode from bob's shell on a host.
+    """
 
     def __init__(self, lab: Lab, previous: Path):
         self.lab = lab
@@ -28,9 +37,12 @@ class Workload:
         self.directory = lab.shared_directory("jobs")
         self.finished = self.submit("--wait", "--", "true")
         self.retried = self.queue_retry()
-        options = ["--supervise", "--exclusive", "orders", "--executor-cores", "1", "--total-executor-cores", "1"]
+        self.project = self.submit_batch("queued", "--cores", LARGE_HOST_CORES)
+        options = ["--supervise", "--exclusive", "orders", *ONE_CORE]
         self.stream = self.submit(*options, "--working-dir", ".", "--py", "stream.py", "--", "/srv/shared/jobs", "1")
+        self.start_client_mode_stream()
         self.expect_that_the_stream_continues()
+        self.expect_new_rows("client-mode")
         lab.play("playbooks/backup.yml", "-e", f"backup_file={self.backup}", checkout=previous)
 
     def submit(self, *arguments):
@@ -50,17 +62,48 @@ class Workload:
             drain.result()
         return driver_id
 
-    def expect_that_the_stream_continues(self):
-        rows_before = len(committed_rows(self.directory / "rows"))
-        until(lambda: len(committed_rows(self.directory / "rows")) > rows_before, "new rows of the stream")
-        values = sorted(row["value"] for row in committed_rows(self.directory / "rows"))
+    def start_client_mode_stream(self):
+        shutil.copy(PROJECT / "stream.py", self.lab.shared_directory("client-mode"))
+        command = f"spark-submit --name client-mode {' '.join(ONE_CORE)} stream.py /srv/shared/client-mode 1 >log 2>&1 </dev/null"
+        script = f"cd /srv/shared/client-mode; setsid -f {command}"
+        self.lab.on_host(CLIENT_HOST, shlex.join(["runuser", "-l", "spark-bob", "-c", script]))
+
+    def stop_client_mode_stream(self):
+        (application,) = [entry for entry in self.lab.client.applications() if entry["name"] == "client-mode"]
+        self.lab.client.kill_application(application["id"])
+        until(lambda: not self.lab.on_host(CLIENT_HOST, "pgrep -u spark-bob -x java || true"), "bob's driver to exit")
+
+    def records(self):
+        """Return the fields that an upgrade must keep, by id."""
+        entries = [*self.lab.client.drivers(), *self.lab.client.applications(), *self.lab.client.workers()]
+        return {entry["id"]: {name: entry[name] for name in KEPT_FIELDS if name in entry} for entry in entries}
+
+    def jvms(self):
+        """Return the process ids of the users' drivers and executors on each host."""
+        return {host: self.lab.on_host(host, "pgrep -u spark-ada,spark-bob -x java || true").split() for host in self.lab.hosts}
+
+    def expect_new_rows(self, name):
+        """Wait until the stream that writes to /srv/shared/NAME commits more rows, and check that it has written each row once."""
+        output = self.lab.shared / name / "rows"
+        rows_before = len(committed_rows(output))
+        until(lambda: len(committed_rows(output)) > rows_before, f"new rows in {name}")
+        values = sorted(row["value"] for row in committed_rows(output))
         assert values == list(range(len(values)))
+        print(f"The stream in {name} has committed {len(values)} rows, each once.")
+
+    def expect_that_the_stream_continues(self):
+        self.expect_new_rows("jobs")
         assert (self.state(self.stream), self.lab.client.driver(self.stream)["attempt"]) == ("RUNNING", 1)
-        print(f"The stream has committed {len(values)} rows, each once.")
+
+    def submit_batch(self, name, *options):
+        self.lab.shared_directory(f"jobs/{name}")
+        return self.submit(*options, "--working-dir", ".", "--py", "load.py", "--", f"/srv/shared/jobs/{name}")
+
+    def expect_batch_rows(self, name):
+        lines = [line for path in self.directory.glob(f"{name}/rows/part-*") for line in path.read_text().splitlines()]
+        assert sorted(json.loads(line)["value"] for line in lines) == list(range(100_000))
 
     def expect_that_a_batch_runs(self, name):
-        directory = self.lab.shared_directory(f"jobs/{name}")
         # --follow puts the log of a failed driver into the test report, which outlives the hosts.
-        self.submit("--follow", "--working-dir", ".", "--py", "load.py", "--", f"/srv/shared/jobs/{name}")
-        lines = [line for path in directory.glob("rows/part-*") for line in path.read_text().splitlines()]
-        assert sorted(json.loads(line)["value"] for line in lines) == list(range(100_000))
+        self.submit_batch(name, "--follow")
+        self.expect_batch_rows(name)

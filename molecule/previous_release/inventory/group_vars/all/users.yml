@@ -1,1 +1,0 @@
-../../../../example/inventory/group_vars/all/3-users.yml

@@ -1,1 +1,0 @@
-../../example/inventory/hosts.yml
