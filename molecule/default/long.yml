@@ -4,3 +4,11 @@
 
 - name: Run the slow commands
   ansible.builtin.import_playbook: ../shared/long.yml
+
+- name: Migrate to sparkd
+  ansible.builtin.import_playbook: ../shared/migrated.yml
+  vars: {kind: sparkd}
+
+- name: Migrate back
+  ansible.builtin.import_playbook: ../shared/migrated.yml
+  vars: {kind: apache}

@@ -12,8 +12,6 @@ scenario:
     - verify
     - side_effect ../../playbooks/drills/leader_kill.yml
     - side_effect
-    - side_effect ../shared/degraded.yml
-    - side_effect ../shared/verbs.yml
     - side_effect ../shared/gone.yml
     - destroy
 ansible:

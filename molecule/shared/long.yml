@@ -40,25 +40,3 @@
 
 - name: Reboot the hosts
   ansible.builtin.import_playbook: rebooted.yml
-
-# Apache's daemons cannot run a secure cluster.
-- name: Turn security off
-  ansible.builtin.import_playbook: switched.yml
-  vars: {cluster_secure: false}
-  when: deployed_secure | default(false)
-
-- name: Migrate to the other daemon implementation
-  ansible.builtin.import_playbook: migrated.yml
-  vars:
-    kind: "{{ 'apache' if spark_daemons == 'sparkd' else 'sparkd' }}"
-    cluster_secure: false
-
-- name: Migrate back
-  ansible.builtin.import_playbook: migrated.yml
-  vars:
-    kind: "{{ spark_daemons }}"
-    cluster_secure: false
-
-- name: Turn security on again
-  ansible.builtin.import_playbook: switched.yml
-  when: deployed_secure | default(false)

@@ -24,8 +24,9 @@
 - name: Hand over leadership
   ansible.builtin.import_playbook: ../shared/handed_over.yml
   vars: *apache
+  when: brief
 
-# The shortened scenario has already run these commands with sparkd.
+# These commands include a handover. The shortened scenario runs them only with sparkd.
 - name: Run the commands from the README
   ansible.builtin.import_playbook: ../shared/verbs.yml
   vars: *apache

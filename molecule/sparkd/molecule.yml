@@ -1,7 +1,7 @@
 ---
-# Deploys a secure sparkd cluster with ZooKeeper recovery and the shuffle service on three hosts, one of which initially accepts only a
-# password. Runs drills under real applications, the security checks, every command in the README, and a restore into a rebuilt cluster.
-# Then turns security off, migrates to Apache's daemons and repeats the commands.
+# The release gate runs this scenario. It deploys the recommended cluster on three hosts, one of which initially accepts only a password.
+# Runs the security checks, every command in the README, and a restore into a rebuilt cluster. Then turns security off, migrates to
+# Apache's daemons and repeats the quick commands. `make faults` runs the drills.
 scenario:
   test_sequence:
     - destroy
@@ -12,7 +12,7 @@ scenario:
     - idempotence
     - verify ../shared/unchanged.yml
     - verify
-    - side_effect ${MOLECULE_DRILLS:-../../playbooks/drills/quick.yml}
+    - side_effect ${MOLECULE_DRILLS:-../shared/handed_over.yml}
     - side_effect ../shared/secure.yml
     - side_effect ${MOLECULE_LONG:-../shared/long.yml}
     - side_effect ../shared/degraded.yml

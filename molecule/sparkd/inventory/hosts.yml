@@ -11,13 +11,8 @@ all:
       ssh_trust_first_login_host_key_policy: known_hosts
       ssh_trust_first_login_known_hosts: "{{ ansible_ssh_private_key_file | dirname }}/known_hosts"
   vars:
+    cluster_defaults: "0.6"
     spark_daemons: sparkd
-    cluster_secure: true
-    # The steps that need an open cluster override cluster_secure.
-    deployed_secure: true
-    spark_recovery_mode: ZOOKEEPER
-    spark_shuffle_service: true
-    spark_python_packages: ["pandas>=2.2,<3", "pyarrow>=18"]
     # Use one spark-shell instead of two, because JVM startup takes half of a quick drill's time.
     drill_shells: [option]
 

@@ -16,8 +16,8 @@ spark_daemon_memory: 384m
 spark_worker_cores: 4
 spark_worker_memory: 3g
 zookeeper_heap: 128m
-# These JVMs run for only minutes, so they skip the optimizing compiler and bytecode verification.
-zookeeper_java_opts: &quick -XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote
+# These JVMs run for only minutes, so they skip the optimizing compiler, bytecode verification and full collections during class loading.
+zookeeper_java_opts: &quick -XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -XX:MetaspaceSize=256m
 spark_environment:
   SPARK_MASTER_OPTS: *quick
   SPARK_WORKER_OPTS: *quick
