@@ -95,7 +95,7 @@ processes = -n "$$(scripts/test-processes $(1))"
 test: validate-tools check integration-core ## Run ruff, mypy, unit tests, the fault simulation and a few tests with real ZooKeeper and Spark
 
 .PHONY: test-extra
-test-extra: lint docs workloads molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root, takes up to an hour)
+test-extra: lint docs workloads molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root, takes about half an hour)
 
 .PHONY: check
 check: lint-python unit ## Run ruff, mypy, unit tests and the fault simulation
@@ -177,10 +177,10 @@ plays-newest: tools-check-haproxy ## Run the playbook tests with the newest supp
 
 .PHONY: plays-ci
 plays-ci: tools-check-haproxy
-	@$(stage) "Playbook tests" pytest -q $(call processes,python) $(slowest) -m "not slow" tests/plays
+	@$(stage) "Playbook tests" pytest -q $(call processes,python) $(slowest) -m "not (gate or slow)" tests/plays
 
 .PHONY: molecule
-molecule: tools-molecule ## Run one Molecule scenario in containers: make molecule SCENARIO=filesystem
+molecule: tools-molecule ## Run one Molecule scenario in containers: make molecule SCENARIO=single
 	@$(stage) "Molecule $(SCENARIO)" scripts/molecule $(SCENARIO)
 
 .PHONY: molecule-ci
@@ -221,7 +221,13 @@ integration-core: downloads
 
 .PHONY: integration-extra
 integration-extra: downloads $(integration_tools)
-	$(call integration_tests,not (core or interop or slow))
+	$(call integration_tests,not (core or gate or interop or slow))
+
+.PHONY: gate-tests
+gate-tests: downloads $(integration_tools) ## Run the slow playbook and integration tests that the release gate runs instead of CI
+	@$(stage) "Spark 3.5" scripts/spark-homes --download 3.5
+	@$(stage) "Playbook tests of the gate" pytest -q $(call processes,python) $(slowest) -m gate tests/plays
+	@$(stage) "Integration tests of the gate-" pytest -v $(call processes,spark) --dist loadfile $(slowest) -m "gate and not interop" tests/integration
 
 .PHONY: slow
 slow: downloads $(integration_tools) ## Run the slow tests of Apache's daemons and of the drills, which CI leaves out
@@ -244,9 +250,11 @@ connectors: tools-check-java-connectors ## Test S3, Iceberg, Delta Lake, Kafka a
 dead-host: tools-check ## Test the recipes for streams and scheduled jobs on a new secure lab that loses a host for good (needs root)
 	@$(stage) "Dead host-" pytest -v -s tests/lab/faults/test_dead_host.py
 
+RUNS := 1
+
 .PHONY: host-loss
-host-loss: tools-check-java ## Measure the loss of a host and disk load on a new lab with the example inventory (needs root and cc)
-	@$(stage) "Host loss-" pytest -v -s tests/lab/host_loss
+host-loss: tools-check-java ## Measure the loss of a host and disk load on a new lab with the example inventory (needs root and cc): make host-loss RUNS=3
+	@$(stage) "Host loss-" env HOST_LOSS_RUNS=$(RUNS) pytest -v -s tests/lab/host_loss
 
 .PHONY: unattended
 unattended: tools-check-java ## Test cleanup, backups, heartbeats and idle sessions on a new lab with the example inventory (needs root)
@@ -266,7 +274,7 @@ faults: tools-check ## Run drills-recommended and dead-host on the same lab (nee
 
 .PHONY: example-upgrade
 example-upgrade: tools-check ## Upgrade the example inventory of PREVIOUS_RELEASE on a new lab while jobs run (needs root)
-	@$(stage) "Upgrade of the example-" pytest -v -s -x tests/lab/upgrade
+	@$(stage) "Upgrade of the example-" pytest -v -s -x $(slowest) tests/lab/upgrade
 
 .PHONY: new-ubuntu
 new-ubuntu: tools-check ## Deploy the README's inventory to hosts with sudo-rs, a sudo password and a firewall (needs root and micromamba)

@@ -45,9 +45,6 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      # The S3 test installs its server with micromamba.
-      - uses: mamba-org/setup-micromamba@v3
-        with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none, post-cleanup: none}
       # The lab containers need root. On Ubuntu, scripts/bootstrap installs no browser, so the tests use the runner's Chrome.
       - name: Run the part
         env:

@@ -23,9 +23,11 @@ from sparkd.up import LocalCluster
 
 #: The number of lines to show from each log, and the maximum line length.
 LOG_LINES, LINE_LENGTH = 25, 300
-#: Test JVMs run for only seconds, so they skip the optimizing compiler and bytecode verification, and use huge pages.
+#: Test JVMs run for only seconds and mostly load classes. They compile fewer methods, without the optimizing compiler. They skip bytecode
+#: verification and the full collections that a growing metaspace causes, and use huge pages.
 BRIEF_JVMS = (
-    "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+UseTransparentHugePages -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote"
+    "-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=4 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote"
+    " -XX:+UseSerialGC -XX:MetaspaceSize=256m -XX:+UseTransparentHugePages"
 )
 
 

@@ -122,6 +122,7 @@ def test_a_secure_backup_sets_the_variables_of_all_secrets(site: Site, tmp_path:
     assert code == 0 and "differ from the backup's: web CA." in output, output[-1500:]
 
 
+@pytest.mark.gate
 def test_the_plan_names_idle_and_unreachable_workers(site: Site, tmp_path: Path) -> None:
     site.hold("SUBMITTED")
     assert site.play("backup.yml", backup_file=str(tmp_path / "backup.json"))[0] == 0
@@ -141,6 +142,7 @@ def test_the_plan_names_idle_and_unreachable_workers(site: Site, tmp_path: Path)
     assert load_state(layout) == state
 
 
+@pytest.mark.gate
 def test_invalid_backup_and_restore_requests_are_rejected(site: Site, tmp_path: Path) -> None:
     site.hold("FINISHED")
     broken = tmp_path / "broken.json"
@@ -177,6 +179,7 @@ def test_backup_uses_any_reachable_master(site: Site, tmp_path: Path) -> None:
     assert code != 0 and "already exists" in output
 
 
+@pytest.mark.gate
 def test_backup_falls_back_to_the_first_deployed_master(site: Site, tmp_path: Path) -> None:
     site.hold("FINISHED")
     (tmp_path / "home/bin").mkdir(parents=True)
@@ -196,6 +199,7 @@ def test_backup_falls_back_to_the_first_deployed_master(site: Site, tmp_path: Pa
     assert json.loads((tmp_path / "state/sparkd/last-backup.json").read_text())["max_age_s"] == 2 * 86400
 
 
+@pytest.mark.gate
 def test_only_old_backups_of_this_cluster_are_deleted_and_only_after_a_success(site: Site, tmp_path: Path) -> None:
     site.hold("FINISHED")
     folder = tmp_path / "backups"
@@ -238,6 +242,7 @@ def test_a_file_is_verified_without_connecting_to_a_host(site: Site, tmp_path: P
     assert not (tmp_path / "ssh.log").exists()
 
 
+@pytest.mark.gate
 def test_a_daily_backup_is_read_on_the_controller_or_on_any_master(site: Site, tmp_path: Path) -> None:
     site.hold("{{ SUBMITTED }}")  # The records contain users' text, which Ansible must not evaluate.
     properties = f"{tmp_path}/conf/spark-defaults.conf"

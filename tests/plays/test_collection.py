@@ -15,6 +15,8 @@ from playing import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import check_complete, source_files
 
+pytestmark = pytest.mark.gate
+
 #: Untracked files that a checkout may contain: secrets, command output and unrelated files.
 UNTRACKED = (
     ".lab/lab/id_ed25519",

@@ -28,6 +28,7 @@ def test_haproxy_accepts_the_configuration(tmp_path: Path, secure: bool) -> None
     assert checked.returncode == 0 and "WARNING" not in checked.stderr, checked.stderr
 
 
+@pytest.mark.gate
 def test_only_an_operators_bundle_has_the_token(tmp_path: Path) -> None:
     deploy(tmp_path)
     (tmp_path / "connect.json").write_text(json.dumps({"spark_connect": {"hosts": {"c": {}}}}))

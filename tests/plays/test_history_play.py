@@ -10,9 +10,11 @@ import re
 import sys
 from pathlib import Path
 
+import pytest
 from playing import ROOT, RUNUSER, run
 
 
+@pytest.mark.gate
 def test_event_logs_are_disabled_on_a_host_without_the_shared_directory(tmp_path: Path) -> None:
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin/runuser").write_text(RUNUSER)

@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import pytest
 from playing import ROOT, run
 
 
@@ -19,6 +20,7 @@ def write(folder: Path, cluster: str, hosts: dict[str, Any], **everyone: Any) ->
     return (folder / "prometheus.yml").read_text()
 
 
+@pytest.mark.gate
 def test_a_second_cluster_does_not_remove_the_alertmanagers_of_the_first(tmp_path: Path) -> None:
     first = write(tmp_path, "one", {"a": {}}, monitoring_alertmanagers=["alerts.example:9093"])
     assert write(tmp_path, "two", {"b": {}}) == first

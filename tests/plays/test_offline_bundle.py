@@ -170,6 +170,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return directory
 
 
+@pytest.mark.gate
 def test_a_bundle_has_each_hosts_downloads_and_no_password(site: Path) -> None:
     subprocess.run(["sha256sum", "--check", "--quiet", "SHA256SUMS"], cwd=site / "bundle", check=True)
     assert files_with_the_password(site) == [site / "hosts.json"]

@@ -82,6 +82,7 @@ def deploy(tmp_path: Path, leader: Server, variables: dict[str, object], *argume
     return " ".join(output.split())
 
 
+@pytest.mark.gate
 def test_life_cycle(tmp_path: Path, index: Server, leader: Server) -> None:
     def play(packages: list[str], *arguments: str, workers: tuple[str, ...] = ("w",)) -> str:
         return deploy(tmp_path, leader, {"spark_python_packages": packages}, *arguments, workers=workers)
@@ -126,6 +127,7 @@ def evaluate(python: Path | str, code: str, **variables: str) -> str:
     return (done.stdout + done.stderr).strip()
 
 
+@pytest.mark.gate
 def test_a_removed_version_stays_for_the_jobs_that_were_queued(tmp_path: Path, leader: Server) -> None:
     def play(versions: list[float], queued: str) -> str:
         page = {"status": "ALIVE", "url": "spark://m:7077", "activedrivers": [{"id": queued, "state": "SUBMITTED"}]}

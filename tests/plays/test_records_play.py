@@ -58,6 +58,7 @@ def read_records(directory):
     return {host: record_file.read(directory / host) for host in HOSTS}
 
 
+@pytest.mark.gate
 def test_an_excluded_host_misses_a_change(tmp_path, deploy):
     assert "needs another run" not in deploy()
     first = read_records(tmp_path)

@@ -60,6 +60,7 @@ def hosts(tmp_path):
     return tmp_path
 
 
+@pytest.mark.gate
 def test_different_keys_stop_the_run_until_the_remedy_is_applied(hosts):
     (hosts / "a/rest.key").write_text("o" * 44)
     output = play(hosts)
@@ -72,6 +73,7 @@ def test_different_keys_stop_the_run_until_the_remedy_is_applied(hosts):
     assert "Compare the hosts' secrets" in output
 
 
+@pytest.mark.gate
 def test_different_cas_stop_the_run(hosts):
     (hosts / "a/web.pem").write_text(authority.generate("other", datetime.now(UTC)).pem)
     output = play(hosts)

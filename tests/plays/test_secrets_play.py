@@ -22,6 +22,7 @@ from sparkd.master.revocations import INSTALLED_NAME
 GROUPS = {"spark_masters": ("a", "b"), "spark_workers": ("w",)}
 
 
+@pytest.mark.gate
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to root")
 def test_masters_keep_the_previous_rest_key_after_a_rotation(tmp_path: Path) -> None:
     everyone = {
@@ -119,6 +120,7 @@ def test_a_secure_cluster_keeps_its_secrets_out_of_the_spark_users_directory(tmp
     assert {name: text for name, text in deploy(False).items() if "/secrets/" in name or "/secret-versions/" in name} == opened
 
 
+@pytest.mark.gate
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to root")
 def test_a_new_master_gets_the_secrets_and_the_cas_of_the_master_that_it_replaces(tmp_path: Path) -> None:
     # `item` is the host to which a task is delegated.
@@ -153,6 +155,7 @@ def test_a_new_master_gets_the_secrets_and_the_cas_of_the_master_that_it_replace
     assert files("m1", "secure_secrets") == secrets and not files("m1", "ca")
 
 
+@pytest.mark.gate
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to root")
 def test_a_user_is_removed_only_from_all_masters_and_with_consent(tmp_path: Path) -> None:
     host = f"{tmp_path}/{{{{ item | default(inventory_hostname) }}}}"
@@ -239,6 +242,7 @@ def test_a_backup_installs_its_revocations_with_its_key(tmp_path: Path, secure: 
         assert not secure or "olga::removed" in (tmp_path / "master/users").read_text()
 
 
+@pytest.mark.gate
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to root")
 @pytest.mark.parametrize("secure", [True, False])
 def test_a_returning_master_does_not_undo_a_rotation(tmp_path: Path, secure: bool) -> None:

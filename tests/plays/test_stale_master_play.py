@@ -46,6 +46,7 @@ def play(root: Path, playbook: str) -> None:
     assert code == 0 and NEW_KEY not in output, output[-2000:]
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize(("playbook", "token"), [("client.yml", "token"), ("monitoring.yml", "secure-spark/token")])
 def test_the_new_key_signs_the_token(tmp_path: Path, playbook: str, token: str) -> None:
     play(tmp_path, playbook)

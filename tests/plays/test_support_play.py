@@ -32,6 +32,7 @@ FILES = {
 }
 
 
+@pytest.mark.gate
 def test_the_archive_has_the_reachable_hosts_without_secrets_or_job_output(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     for name, text in FILES.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)

@@ -81,6 +81,7 @@ def run_drop_in(host: Path) -> subprocess.CompletedProcess[str]:
     return subprocess.run(shlex.split(command), capture_output=True, text=True, check=False)
 
 
+@pytest.mark.gate
 def test_the_drop_in_is_loaded_before_zoo_cfg_changes_and_stays_until_the_logs_have_moved(host: Path) -> None:
     assert "move the transaction logs" in run_role(host, "--check")
     assert not (host / DROP_IN).exists() and not (host / "reloads").exists()

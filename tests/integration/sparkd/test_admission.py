@@ -23,6 +23,8 @@ from sparkd.settings import SparkAuth, TlsFiles
 from sparkd.up import LocalCluster
 from sparkd.util.tls import client_context
 
+pytestmark = pytest.mark.gate
+
 HOST = "127.0.0.1"
 #: More connections than the RPC port allows, and than the two HTTP ports allow together.
 RPC_CLIENTS, WEB_CLIENTS, REST_CLIENTS = 4300, 540, 220

@@ -30,6 +30,8 @@ from sparkd.settings import TlsFiles
 from sparkd.up import LocalCluster, Shape, free_ports
 from sparkd.util.tls import client_context
 
+pytestmark = pytest.mark.gate
+
 ROOT = Path(__file__).resolve().parents[3]
 BIN = Path(sys.executable).parent
 QUICK_MODULES = {"PYTHONPATH": str(ROOT / "tests/plays/compiled")}

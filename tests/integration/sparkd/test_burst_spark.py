@@ -13,6 +13,8 @@ from spark_programs import MARGIN_S, kill_leader
 
 from sparkd.up import LocalCluster
 
+pytestmark = pytest.mark.gate
+
 WORKERS, CORES = 2, 2
 JOBS = WORKERS * CORES + 2
 #: A job whose only task creates the file `running-N` and waits for `release-N`. The driver records its start and its result in `log`.

@@ -17,6 +17,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 from sparkd.client import new_request_id
 from sparkd.shared import class_archive
 
+pytestmark = pytest.mark.gate
+
 PROGRAM = """\
 from pyspark import SparkContext
 

@@ -4,10 +4,13 @@ import os
 import subprocess
 import sys
 
+import pytest
 from polling import until
 from spark_programs import MARGIN_S, home_of
 
 from sparkd.up import LocalCluster
+
+pytestmark = pytest.mark.gate
 
 PROGRAM = """\
 from pyspark.sql import SparkSession

@@ -55,7 +55,7 @@ def sparkd(cluster, directory, command, *options):
     return done
 
 
-@pytest.mark.parametrize("line", ["4.3", "3.5"])
+@pytest.mark.parametrize("line", ["4.3", pytest.param("3.5", marks=pytest.mark.gate)])
 def test_pyspark_submit_args_adds_to_the_submission(tmp_path, line):
     project = tmp_path / "project"
     project.mkdir()

@@ -48,6 +48,7 @@ sys.exit(int(os.readlink(shared / "exit")))
 """
 
 
+@pytest.mark.gate
 def test_jobs_unpack_ten_times_the_size_of_a_shared_disk(tmp_path):
     if subprocess.run([*UNSHARE, "true"], capture_output=True).returncode:
         pytest.skip("needs root or user namespaces")

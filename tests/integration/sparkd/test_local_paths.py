@@ -23,7 +23,7 @@ def cluster_of(directory, line, **options):
     return UnsharedCluster(directory, masters=1, cores=1, recovery="none", environ=environ, **options)
 
 
-@pytest.mark.parametrize("line", ["4.3", "3.5"])
+@pytest.mark.parametrize("line", ["4.3", pytest.param("3.5", marks=pytest.mark.gate)])
 def test_reads_work_and_writes_deliver_all_rows_or_fail(tmp_path, line):
     files = {"main.py": (HERE / "local_paths_job.py").read_text(), "module.py": "NAME = 'a '", "stdout": "project file"}
     files |= {"my data/sales.csv": "city\n" + "Oslo\n" * 200, "early.txt": "early", "late.txt": "uploaded", "my data/late.txt": "added"}

@@ -9,6 +9,8 @@ from spark_programs import MARGIN_S, home_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_config import JAVA_OPTS, JAVA_OPTS_FILE
 from sparkd.client import new_request_id
 
+pytestmark = pytest.mark.gate
+
 #: Replaces the helper when both JVMs are running. The executor must then start Python, and both JVMs must start chmod.
 PROGRAM = """\
 import os, sys

@@ -17,6 +17,8 @@ from spark_programs import MARGIN_S, home_of
 from sparkd.client import request, wait_until_ended
 from sparkd.up import LocalCluster
 
+pytestmark = pytest.mark.gate
+
 #: Only the job's environment has the module `rates`.
 PROGRAM = """\
 import pathlib, sys

@@ -5,12 +5,15 @@ import os
 import subprocess
 import sys
 
+import pytest
 from polling import until
 from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of
 
 from sparkd.config.precedence import PORTABLE_FILE
 from sparkd.up import LocalCluster
+
+pytestmark = pytest.mark.gate
 
 KEY = "spark.hadoop.fs.s3a.bucket.lake.secret.key"
 OLD, NEW = "leaked-example-key", "replacement-example-key"

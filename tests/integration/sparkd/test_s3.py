@@ -17,6 +17,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.probe i
 from sparkd.config import files
 from sparkd.up import LocalCluster
 
+pytestmark = pytest.mark.gate
+
 
 @pytest.mark.parametrize("version", ["4.3.0", pytest.param("3.5.10", marks=pytest.mark.interop)])
 def test_a_job_without_any_s3_settings_uses_the_clusters_buckets_and_its_own(tmp_path, version, orphans):

@@ -17,6 +17,8 @@ from spark_programs import LINES, kill_leader, page, python_home
 
 from sparkd.up import Shape
 
+pytestmark = pytest.mark.gate
+
 MARGIN_S = 180.0  # JVMs on a loaded machine
 
 SCRIPT = """#!/bin/sh

@@ -25,6 +25,8 @@ from sparkd.client.rest import Token
 from sparkd.shared.secret_keys import REDACTION_KEY, redaction_pattern
 from sparkd.up import LocalCluster
 
+pytestmark = pytest.mark.gate
+
 #: The masters must not share the proxy's address, or a driver that gets the proxy's address would still reach a master.
 MASTER_HOST = "127.0.0.2"
 PROXY_HOST = "127.0.0.1"

@@ -10,6 +10,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 import readme
 from cluster_helpers import leading
 from polling import until
@@ -18,6 +19,8 @@ from spark_programs import MARGIN_S, home_of
 
 from sparkd.client import rest
 from sparkd.up import LocalCluster, Shape
+
+pytestmark = pytest.mark.gate
 
 ROOT = Path(__file__).resolve().parents[3]
 #: Each block of commands, with the output that the tutorial shows for its last command.

@@ -17,6 +17,8 @@ from pyspark_apps import Application, spark_home
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import users
 from sparkd.up import LocalCluster
 
+pytestmark = pytest.mark.gate
+
 ROOT = Path(__file__).resolve().parents[3]
 
 

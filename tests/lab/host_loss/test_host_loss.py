@@ -1,5 +1,6 @@
 """A lost host costs only its own executors, and a slow host costs none. The lines with FIGURE are for docs/performance.md."""
 
+import os
 import time
 
 import pytest
@@ -7,7 +8,8 @@ import pytest
 from . import faults, measurements
 from .observers import Availability
 
-RUNS = 3
+#: One run tests the behaviour. The published figures are the medians of three runs.
+RUNS = int(os.environ.get("HOST_LOSS_RUNS", "1"))
 #: A wrong decision of the leader can take effect until the worker timeout of 15 s has passed.
 AFTERMATH_S = 20
 

@@ -5,7 +5,6 @@ The tests run in order on one lab. Users keep the previous release's sparkd and 
 
 import re
 import shlex
-import shutil
 import time
 
 import pytest
@@ -91,14 +90,17 @@ def test_the_files_of_old_and_new_jobs_are_private(lab, workload):
 
 @pytest.mark.lab_first
 def test_the_cluster_adopts_the_settings_in_the_changelog(lab, workload):
-    settings = yaml.safe_load((lab.inventory / SETTINGS).read_text())
+    before = yaml.safe_load((lab.inventory / SETTINGS).read_text())
+    settings = dict(before)
     for name, value in settings_in_the_changelog("-").items():
         # If PREVIOUS_RELEASE is a later commit, its example lacks the variable.
         assert settings.pop(name, value) == value
-    (lab.inventory / SETTINGS).write_text(yaml.safe_dump(settings | settings_in_the_changelog("+")))
-    lab.play("site.yml")
-    workload.expect_that_the_stream_continues()
-    workload.expect_that_a_batch_runs("adopted")
+    settings |= settings_in_the_changelog("+")
+    if settings != before:
+        (lab.inventory / SETTINGS).write_text(yaml.safe_dump(settings))
+        lab.play("site.yml")
+        workload.expect_that_the_stream_continues()
+        workload.expect_that_a_batch_runs("adopted")
 
     properties = lab.submit("--dry-run", "--py", PROJECT / "load.py")
     assert re.search(r"spark\.dynamicAllocation\.enabled\W+true", properties), properties
@@ -116,8 +118,10 @@ def test_work_continues_while_the_cluster_goes_back_one_release(lab, workload, p
     drivers = {driver["id"] for driver in lab.client.drivers()}
     has_records = (previous / "plugins/modules/deployment_record.py").exists()
 
-    shutil.copy(previous / "inventory/example" / SETTINGS, lab.inventory / SETTINGS)
-    lab.play("site.yml")
+    previous_settings = (previous / "inventory/example" / SETTINGS).read_text()
+    if (lab.inventory / SETTINGS).read_text() != previous_settings:
+        (lab.inventory / SETTINGS).write_text(previous_settings)
+        lab.play("site.yml")
     options = ["-e", "preflight_allow_downgrade=true"] if has_records else []
     lab.play("site.yml", *options, checkout=previous)
 

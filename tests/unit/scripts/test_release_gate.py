@@ -4,14 +4,14 @@ import pytest
 from release_repository import commit, create_repository, run_script
 
 MAKEFILE = """\
-ci new-seeds example-upgrade drills-recommended dead-host:
+ci gate-tests new-seeds example-upgrade faults:
 \t@echo ran $@; test "$$STOP" != $@ || kill -KILL 0; test "$$EDIT" != $@ || touch edited
 \t@if test "$$TARGET" = $@; then echo "$$SUMMARY"; else echo "===== 3 passed, 1 skipped in 61.20s (0:01:01) ====="; fi
 \t@test "$$FAIL" != $@ && test -z "$$KEEP_LAB"
 molecule:
 \t@echo ran $@; if test "$$TARGET" = $@; then echo "$$SUMMARY"; else echo "INFO     [sparkd > verify] Executed: Successful"; fi
 """
-TARGETS = ["ci", "new-seeds", "example-upgrade", "drills-recommended", "dead-host", "molecule"]
+TARGETS = ["ci", "gate-tests", "new-seeds", "example-upgrade", "faults", "molecule"]
 
 
 @pytest.fixture
@@ -36,10 +36,10 @@ def test_a_failed_stage_fails_the_gate_and_is_repeated_alone(gate):
     ("target", "summary", "result"),
     [
         ("example-upgrade", "==== 5 skipped in 0.10s ====", "skipped"),
-        ("dead-host", "1 skipped, 1 warning in 0.10s", "skipped"),
+        ("faults", "1 skipped, 1 warning in 0.10s", "skipped"),
         ("new-seeds", "no tests ran in 0.01s", "skipped"),
         ("ci", "", "empty"),
-        ("dead-host", "", "empty"),
+        ("faults", "", "empty"),
         ("molecule", "INFO     [sparkd > verify] Executed: Missing playbook", "empty"),
     ],
 )
@@ -50,13 +50,13 @@ def test_a_stage_that_exits_with_0_without_a_passed_test_fails_the_gate(gate, ca
 
 def test_a_stage_can_run_alone_but_does_not_pass_the_gate(gate, capsys):
     assert gate("upgrade") == (0, ["example-upgrade"])
-    assert "has not passed the gate. Remaining stages: ci, seeds, faults, operations" in capsys.readouterr().out
+    assert "has not passed the gate. Remaining stages: ci, gate-tests, seeds, faults, operations" in capsys.readouterr().out
     assert gate("--list") == (1, [])
 
 
 def test_an_interrupted_run_continues(gate):
     assert gate(STOP="example-upgrade")[0] < 0
-    assert gate() == (0, TARGETS[2:])
+    assert gate() == (0, TARGETS[3:])
 
 
 def test_no_result_of_another_commit_or_previous_release_counts(gate, tmp_path):
