@@ -18,6 +18,7 @@ scenario:
     - side_effect ../shared/degraded.yml
     - side_effect ${MOLECULE_LONG:-../shared/rebuilt.yml}
     - side_effect
+    - side_effect migration.yml
     - side_effect apache.yml
     - destroy
 ansible:

@@ -13,6 +13,8 @@ all:
   vars:
     cluster_defaults: "0.6"
     spark_daemons: sparkd
+    # This scenario deploys twice, and the archives take almost half of a deployment's time. The gate's other clusters use them.
+    spark_class_archive: false
     # Use one spark-shell instead of two, because JVM startup takes half of a quick drill's time.
     drill_shells: [option]
 

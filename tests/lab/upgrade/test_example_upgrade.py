@@ -150,6 +150,8 @@ def test_the_previous_backup_rebuilds_the_cluster(lab, workload):
     lab.client.kill(workload.stream)
     until(lambda: workload.state(workload.stream) == "KILLED", "the stream to stop")
     lab.play("playbooks/destroy.yml", "-e", "destroy_confirm=example destroy_data=true")
+    # The first deployment has already built the class data archives, which take almost half of a deployment's time.
+    lab.set_variables({"spark_class_archive": False})
     lab.play("site.yml", "-e", f"@{workload.backup}")
     lab.play("playbooks/restore.yml", "-e", f"restore_from={workload.backup}")
     unfinished = dict.fromkeys((workload.retried, workload.project, workload.stream), ("UNKNOWN", "ada"))

@@ -63,15 +63,16 @@ class Workload:
         return driver_id
 
     def start_client_mode_stream(self):
-        shutil.copy(PROJECT / "stream.py", self.lab.shared_directory("client-mode"))
-        command = f"spark-submit --name client-mode {' '.join(ONE_CORE)} stream.py /srv/shared/client-mode 1 >log 2>&1 </dev/null"
-        script = f"cd /srv/shared/client-mode; setsid -f {command}"
+        directory = self.lab.shared_directory("client-mode")
+        shutil.copy(PROJECT / "stream.py", directory)
+        (directory / "start").write_text(f"echo $$ >pid\nexec spark-submit {' '.join(ONE_CORE)} stream.py /srv/shared/client-mode 1\n")
+        script = "cd /srv/shared/client-mode; setsid -f sh start >log 2>&1 </dev/null"
         self.lab.on_host(CLIENT_HOST, shlex.join(["runuser", "-l", "spark-bob", "-c", script]))
 
     def stop_client_mode_stream(self):
-        (application,) = [entry for entry in self.lab.client.applications() if entry["name"] == "client-mode"]
-        self.lab.client.kill_application(application["id"])
-        until(lambda: not self.lab.on_host(CLIENT_HOST, "pgrep -u spark-bob -x java || true"), "bob's driver to exit")
+        pid = int((self.lab.shared / "client-mode/pid").read_text())
+        self.lab.on_host(CLIENT_HOST, f"kill {pid}")
+        until(lambda: str(pid) not in self.jvms()[CLIENT_HOST], "bob's driver to exit")
 
     def records(self):
         """Return the fields that an upgrade must keep, by id."""
