@@ -95,7 +95,7 @@ processes = -n "$$(scripts/test-processes $(1))"
 test: validate-tools check integration-core ## Run ruff, mypy, unit tests, the fault simulation and a few tests with real ZooKeeper and Spark
 
 .PHONY: test-extra
-test-extra: lint docs workloads molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root, takes about half an hour)
+test-extra: lint docs molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root, takes about half an hour)
 
 .PHONY: check
 check: lint-python unit ## Run ruff, mypy, unit tests and the fault simulation
@@ -224,13 +224,13 @@ integration-extra: downloads $(integration_tools)
 	$(call integration_tests,not (core or gate or interop or slow))
 
 .PHONY: gate-tests
-gate-tests: downloads $(integration_tools) ## Run the slow playbook and integration tests that the release gate runs instead of CI
+gate-tests: downloads $(integration_tools) workloads ## Run the slow tests that the release gate runs instead of CI
 	@$(stage) "Spark 3.5" scripts/spark-homes --download 3.5
 	@$(stage) "Playbook tests of the gate" pytest -q $(call processes,python) $(slowest) -m gate tests/plays
 	@$(stage) "Integration tests of the gate-" pytest -v $(call processes,spark) --dist loadfile $(slowest) -m "gate and not interop" tests/integration
 
 .PHONY: slow
-slow: downloads $(integration_tools) ## Run the slow tests of Apache's daemons and of the drills, which CI leaves out
+slow: downloads $(integration_tools) ## Run the slow playbook and integration tests that run weekly instead of in CI
 	@$(stage) "Slow playbook tests" pytest -q $(call processes,cpu-bound) $(slowest) -m slow tests/plays
 	@$(stage) "Slow integration tests-" pytest -v $(slowest) -m "slow and not interop" tests/integration
 

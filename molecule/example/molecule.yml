@@ -12,7 +12,6 @@ scenario:
     - verify
     - side_effect ../../playbooks/drills/leader_kill.yml
     - side_effect
-    - side_effect ../shared/gone.yml
     - destroy
 ansible:
   playbooks:

@@ -4,7 +4,7 @@
   hosts: localhost
   gather_facts: false
   tasks:
-    - name: Skip this play in the shortened scenario, which runs it after the migration to Apache's daemons
+    - name: Skip this play in a shortened scenario, unless the cluster has migrated to Apache's daemons
       ansible.builtin.meta: end_play
       when: brief and site_daemons is not defined
 

@@ -100,7 +100,7 @@ def page(browser: Browser, site: str) -> Iterator[Page]:
     assert errors == []
 
 
-@pytest.mark.gate
+@pytest.mark.slow
 def test_the_navigation_leads_to_a_page_and_on_to_a_source_file(page: Page, site: str) -> None:
     page.goto(f"{site}/index.html")
     page.locator(".sidebar-tree").get_by_role("link", name="How the roles work").click()
@@ -111,7 +111,7 @@ def test_the_navigation_leads_to_a_page_and_on_to_a_source_file(page: Page, site
     expect(page.locator(".sidebar-tree .caption")).to_have_text(sections)
 
 
-@pytest.mark.gate
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("query", "result"),
     [("out of memory", "debug"), ("spark_worker_memory", "variables"), ("--retries", "commands"), ("--grace-period", "commands")],
@@ -124,7 +124,7 @@ def test_search_finds_the_page(page: Page, site: str, query: str, result: str) -
     page.wait_for_url(f"**/{result}.html*")
 
 
-@pytest.mark.gate
+@pytest.mark.slow
 @pytest.mark.parametrize("site", ["http://127.0.0.1"])
 @pytest.mark.parametrize(
     ("query", "result", "excerpt"),
@@ -141,7 +141,7 @@ def test_search_shows_excerpts_over_http(page: Page, site: str, site_directory: 
     expect(first_result.locator(".context")).to_contain_text(excerpt)
 
 
-@pytest.mark.gate
+@pytest.mark.slow
 def test_each_variable_and_each_role_has_the_same_anchor_as_on_github(page: Page, site: str) -> None:
     page.goto(f"{site}/docs/reference/variables.html")
     roles = page.locator(".toc-tree li li a").all_text_contents()
@@ -154,7 +154,7 @@ def test_each_variable_and_each_role_has_the_same_anchor_as_on_github(page: Page
     assert headings == names
 
 
-@pytest.mark.gate
+@pytest.mark.slow
 @pytest.mark.parametrize("width", [375, 1400])
 def test_a_link_to_a_variable_shows_its_description_and_both_defaults(page: Page, site: str, width: int) -> None:
     page.set_viewport_size({"width": width, "height": 800})
@@ -166,14 +166,14 @@ def test_a_link_to_a_variable_shows_its_description_and_both_defaults(page: Page
     assert paragraphs.first.bounding_box()["width"] == page.locator("article").bounding_box()["width"]
 
 
-@pytest.mark.gate
+@pytest.mark.slow
 def test_the_table_of_a_roles_variables_fits_a_laptop_without_scrolling(page: Page, site: str) -> None:
     page.set_viewport_size({"width": 1400, "height": 800})
     page.goto(f"{site}/roles/cluster/README.html")
     assert max(page.locator(".table-wrapper").evaluate_all("tables => tables.map(table => table.scrollWidth - table.clientWidth)")) == 0
 
 
-@pytest.mark.gate
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "diagrams"), [("architecture", 2), ("sparkd", 1), ("reference/variables", 0)])
 def test_diagrams_and_wide_tables_fit_a_phone(page: Page, site: str, name: str, diagrams: int) -> None:
     page.set_viewport_size({"width": 375, "height": 700})

@@ -49,6 +49,7 @@ class Cluster:
         return {str(path.relative_to(self.root)): path.read_bytes() for path in self.root.glob("*/*/*")}
 
 
+@pytest.mark.gate
 def test_life_cycle(tmp_path: Path) -> None:
     cluster = Cluster(tmp_path)
     assert "host-web.pem" in cluster.succeed("--check", "--diff")

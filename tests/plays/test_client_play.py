@@ -10,6 +10,7 @@ import sys
 import time
 from pathlib import Path
 
+import pytest
 from client_bundles import SPARK_SECRET, deploy, play
 from computed_defaults import portable_defaults
 
@@ -111,6 +112,7 @@ def test_a_bundle_selects_an_extra_python(tmp_path: Path) -> None:
     assert selected == f"{extra}/python3\n"
 
 
+@pytest.mark.gate
 def test_a_bundle_connects_through_public_addresses_or_tunnels(tmp_path: Path) -> None:
     deploy(tmp_path)
     code, output = play(tmp_path, client_route="public", client_addresses={"down": "203.0.113.1", "m": "gateway.example:443"})

@@ -277,7 +277,7 @@ def test_a_drill_on_a_secure_cluster_keeps_its_credentials_private(harness: Harn
     assert not private.exists()
 
 
-@pytest.mark.gate
+@pytest.mark.slow
 def test_a_failed_injection_aborts_the_drill_and_still_cleans_up(harness: Harness) -> None:
     harness.answers([({"state": "injected"}, {"failed": True, "msg": "the timer could not be armed"})])
     done = harness.drill("leader_kill")
@@ -288,7 +288,7 @@ def test_a_failed_injection_aborts_the_drill_and_still_cleans_up(harness: Harnes
     assert done.of("drill_collect")
 
 
-@pytest.mark.gate
+@pytest.mark.slow
 @pytest.mark.parametrize("lab_fault", [False, True])
 def test_the_controller_needs_sudo_only_after_a_lab_fault(harness: Harness, monkeypatch: pytest.MonkeyPatch, lab_fault: bool) -> None:
     monkeypatch.setenv("USER", "ada")
@@ -346,7 +346,7 @@ def test_a_drill_does_not_start_on_an_unhealthy_cluster(harness: Harness) -> Non
     assert not done.of("systemd-run") + done.of("host_files") + done.of("drill_fault", state="injected")
 
 
-@pytest.mark.gate
+@pytest.mark.slow
 def test_leftover_faults_are_reported_and_a_failed_rollback_blocks_the_drill(harness: Harness) -> None:
     harness.answers(
         [
@@ -438,7 +438,7 @@ def test_a_soak_injects_the_faults_that_its_seed_selects(harness: Harness) -> No
     assert "Seed 9 reproduces this schedule" in done.output and "soak: FAILED: " in done.output
 
 
-@pytest.mark.gate
+@pytest.mark.slow
 def test_a_planned_handover_enforces_only_explicit_time_thresholds(harness: Harness) -> None:
     # Without the masters' hosts, the playbook skips the restart, for which there is no stub.
     done = harness.drill("../handover", "--limit", "c", lock_enabled=False, drill_max_standby_back_s=7)

@@ -29,6 +29,7 @@ def test_a_second_cluster_does_not_remove_the_alertmanagers_of_the_first(tmp_pat
     assert written == {"one.json": [{"targets": ["alerts.example:9093"]}], "two.json": []}
 
 
+@pytest.mark.gate
 def test_node_exporter_is_scraped_only_on_hosts_with_a_port(tmp_path: Path) -> None:
     write(tmp_path, "one", {"a": {"monitoring_node_exporter_port": 0}, "b": {"monitoring_node_exporter_port": "9101"}, "c": {}})
     targets = json.loads((tmp_path / "targets/one.json").read_text())

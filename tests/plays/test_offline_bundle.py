@@ -178,6 +178,7 @@ def test_a_bundle_has_each_hosts_downloads_and_no_password(site: Path) -> None:
     assert downloads == {b"zookeeper", b"scala", b"jar", b"x64", b"arm", b"python"}
 
 
+@pytest.mark.gate
 def test_the_controllers_packages_resolve_without_an_index(site: Path) -> None:
     requirements = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
     assert list(bundle_writer.CONTROLLER) == requirements
@@ -186,6 +187,7 @@ def test_the_controllers_packages_resolve_without_an_index(site: Path) -> None:
     subprocess.run([sys.executable, "-m", "pip", "--isolated", "install", "-q", *options, *requirements, wheels.SETUPTOOLS], check=True)
 
 
+@pytest.mark.gate
 def test_all_download_tasks_fill_an_empty_cache_from_the_bundle(site: Path, tmp_path: Path) -> None:
     kazoo = next((site / "bundle/wheels").glob("kazoo-*.whl"))
     steps = [
@@ -209,6 +211,7 @@ def test_all_download_tasks_fill_an_empty_cache_from_the_bundle(site: Path, tmp_
     assert spark_extras.download(jar, cache, str(site / "bundle"))[0].read_bytes() == b"jar"
 
 
+@pytest.mark.gate
 def test_missing_software_is_named_and_not_downloaded(site: Path, tmp_path: Path, public: Server) -> None:
     bundle = str(site / "bundle")
     public.files["/scala-2.13.18.tgz"] = b"other"
@@ -225,6 +228,7 @@ def test_missing_software_is_named_and_not_downloaded(site: Path, tmp_path: Path
         Bundle(tmp_path)
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize("name", ["spark-4.3.0.tar", "spark-4.3.0.tar.json"])
 def test_a_damaged_file_is_rejected(site: Path, tmp_path: Path, name: str) -> None:
     bundle = shutil.copytree(site / "bundle", tmp_path / "bundle", ignore=shutil.ignore_patterns("*.whl"))

@@ -218,6 +218,7 @@ def test_a_switch_validates_the_accounts_before_it_stops_the_cluster(tmp_path: P
     assert ("no-such does not exist on this worker" in output, "the cluster stops" in output) == (separate, not separate), output
 
 
+@pytest.mark.gate
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to root")
 @pytest.mark.parametrize("secure", [True, False])
 def test_a_backup_installs_its_revocations_with_its_key(tmp_path: Path, secure: bool) -> None:

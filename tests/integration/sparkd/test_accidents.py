@@ -51,7 +51,7 @@ def until(condition: Callable[[], object]) -> None:
         time.sleep(0.05)
 
 
-@pytest.mark.gate
+@pytest.mark.slow
 def test_a_loop_of_10000_submissions_does_not_affect_another_user(tmp_path, monkeypatch):
     properties = {"spark.sparkd.maxQueuedDriversPerUser": "200", "spark.sparkd.usersTakeTurns": "true"}
     properties |= {"spark.sparkd.maxQueuedDrivers": "300", "spark.deploy.retainedDrivers": "50", "spark.sparkd.reservation.delay": "0s"}
@@ -111,7 +111,7 @@ def test_a_driver_reports_missing_uploads_until_they_arrive(tmp_path, capsys):
         until(lambda: not client.driver(driver)["message"])
 
 
-@pytest.mark.gate
+@pytest.mark.slow
 def test_a_pandas_job_with_more_overhead_leaves_no_temporary_files(tmp_path):
     (shared := tmp_path / "tmp").mkdir()
     (program := tmp_path / "main.py").write_text(PROGRAM)

@@ -23,7 +23,7 @@ from sparkd.settings import SparkAuth, TlsFiles
 from sparkd.up import LocalCluster
 from sparkd.util.tls import client_context
 
-pytestmark = pytest.mark.gate
+pytestmark = pytest.mark.slow
 
 HOST = "127.0.0.1"
 #: More connections than the RPC port allows, and than the two HTTP ports allow together.

@@ -30,7 +30,7 @@ from sparkd.settings import TlsFiles
 from sparkd.up import LocalCluster, Shape, free_ports
 from sparkd.util.tls import client_context
 
-pytestmark = pytest.mark.gate
+pytestmark = pytest.mark.slow
 
 ROOT = Path(__file__).resolve().parents[3]
 BIN = Path(sys.executable).parent

@@ -13,7 +13,7 @@ from spark_programs import MARGIN_S, kill_leader
 
 from sparkd.up import LocalCluster
 
-pytestmark = pytest.mark.gate
+pytestmark = pytest.mark.slow
 
 WORKERS, CORES = 2, 2
 JOBS = WORKERS * CORES + 2

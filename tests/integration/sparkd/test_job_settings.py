@@ -111,6 +111,7 @@ def test_sparks_rest_api_inherits_the_defaults_below_its_own_properties(cluster,
     assert (tmp_path / "out").read_text() == "2026-01-01 3 hidden-value"
 
 
+@pytest.mark.gate
 def test_spark_submit_in_cluster_mode_inherits_the_defaults(cluster, program, tmp_path):
     home = home_of("4.3")
     options = ["--master", cluster.master_url, "--deploy-mode", "cluster", "--class", "org.apache.spark.deploy.PythonRunner"]
@@ -120,6 +121,7 @@ def test_spark_submit_in_cluster_mode_inherits_the_defaults(cluster, program, tm
     assert (tmp_path / "out").read_text() == "2026-01-01 2 hidden-value"
 
 
+@pytest.mark.gate
 def test_a_connect_session_has_the_same_defaults(cluster, tmp_path):
     (port,) = free_ports(1)
     variables = {"inventory_hostname": "a", "cluster_address": "127.0.0.1", "cluster_secure": True, "spark_connect_local_port": port}

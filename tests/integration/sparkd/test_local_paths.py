@@ -62,6 +62,7 @@ def test_reads_work_and_writes_deliver_all_rows_or_fail(tmp_path, line):
     assert "used no executors" not in done.stderr
 
 
+@pytest.mark.gate
 def test_an_older_worker_and_a_worker_without_the_check_run_the_executors_of_a_new_driver(tmp_path):
     archive = subprocess.run(["git", "archive", "c0fee45f", "daemons"], cwd=HERE.parents[2], capture_output=True)
     if archive.returncode:

@@ -9,7 +9,7 @@ from spark_programs import MARGIN_S, home_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_config import JAVA_OPTS, JAVA_OPTS_FILE
 from sparkd.client import new_request_id
 
-pytestmark = pytest.mark.gate
+pytestmark = pytest.mark.slow
 
 #: Replaces the helper when both JVMs are running. The executor must then start Python, and both JVMs must start chmod.
 PROGRAM = """\

@@ -17,7 +17,7 @@ from spark_programs import MARGIN_S, home_of
 from sparkd.client import request, wait_until_ended
 from sparkd.up import LocalCluster
 
-pytestmark = pytest.mark.gate
+pytestmark = pytest.mark.slow
 
 #: Only the job's environment has the module `rates`.
 PROGRAM = """\

@@ -94,6 +94,7 @@ def test_an_application_survives_the_loss_of_the_only_master_in_its_url(
     until(lambda: row(cluster, app_id)["state"] == "FINISHED", MARGIN_S, lambda: str(row(cluster, app_id)))
 
 
+@pytest.mark.gate
 @pytest.mark.parametrize("cluster", ["600"], ids=["long_timeout"], indirect=True)
 def test_an_executor_that_dies_without_its_worker_is_replaced_before_the_worker_timeout(home, cluster, tmp_path, applications):
     cluster.wait_alive(workers=2)

@@ -83,6 +83,7 @@ def test_an_application_survives_a_master_restart(home: Path, settings: dict[str
         application.kill()
 
 
+@pytest.mark.gate
 def test_a_queued_driver_survives_a_rotation(home: Path, cluster: LocalCluster, tmp_path: Path) -> None:
     cluster.stop("worker-1")
     work_dir = tmp_path / "driver"

@@ -17,7 +17,7 @@ from spark_programs import LINES, kill_leader, page, python_home
 
 from sparkd.up import Shape
 
-pytestmark = pytest.mark.gate
+pytestmark = pytest.mark.slow
 
 MARGIN_S = 180.0  # JVMs on a loaded machine
 

@@ -51,7 +51,7 @@ context.stop()
 """
 
 
-@pytest.mark.parametrize("kind", ["jar", "python", "client"])
+@pytest.mark.parametrize("kind", [pytest.param("jar", marks=pytest.mark.gate), "python", pytest.param("client", marks=pytest.mark.gate)])
 def test_secrets_stay_hidden(kind: str, tmp_path: Path) -> None:
     home, events = spark_home(tmp_path / "spark"), tmp_path / "events"
     events.mkdir()

@@ -52,7 +52,7 @@ services: >-
 # A play that has not loaded the role cluster lacks the computed default of cluster_secure.
 secure: "{{ cluster_secure | default(cluster_defaults is defined) | bool }}"
 
-# A shortened scenario skips the checks that another step also covers.
+# A shortened scenario skips the checks that another step or scenario also covers.
 brief: "{{ lookup('ansible.builtin.env', 'MOLECULE_DRILLS') | length > 0 }}"
 
 # A container shares the kernel's boot id, and it restarts when its systemd exits.
