@@ -269,8 +269,8 @@ drills-recommended: tools-check ## Run the drills that lose a host, a daemon or 
 	@$(stage) "Recommended drills-" pytest -v -s tests/lab/faults/test_recommended_drills.py
 
 .PHONY: faults
-faults: tools-check ## Run drills-recommended and dead-host on the same lab (needs root)
-	@$(stage) "Faults-" pytest -v -s $(slowest) tests/lab/faults
+faults: tools-check ## Run most drills of drills-recommended, and then dead-host on the same lab (needs root)
+	@$(stage) "Faults-" pytest -v -s $(slowest) -m "not slow" tests/lab/faults
 
 .PHONY: example-upgrade
 example-upgrade: tools-check ## Upgrade the example inventory of PREVIOUS_RELEASE on a new lab while jobs run (needs root)

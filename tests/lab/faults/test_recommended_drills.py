@@ -16,7 +16,17 @@ THRESHOLDS = {
     "leader_power_cut": ("max_failover_s", 14),
     "leader_power_cut_both": ("max_failover_s", 25),
 }
-DRILLS = [*THRESHOLDS, "leader_hang", "worker_kill", "zookeeper_quorum_loss", "ensemble_data_loss", "queued_drivers_survive"]
+GATE_DRILLS = [
+    "worker_power_cut",
+    "worker_power_cut_fetch",
+    "leader_partition",
+    "leader_power_cut",
+    "leader_hang",
+    "zookeeper_quorum_loss",
+    "queued_drivers_survive",
+]
+#: A drill takes two to four minutes on 2 cores, so these variants of the gate's faults run weekly.
+WEEKLY_DRILLS = ["leader_partition_server", "leader_power_cut_both", "worker_kill", "ensemble_data_loss"]
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -24,7 +34,7 @@ def deployment(lab):
     lab.play("site.yml")
 
 
-@pytest.mark.parametrize("drill", DRILLS)
+@pytest.mark.parametrize("drill", [*GATE_DRILLS, *(pytest.param(drill, marks=pytest.mark.slow) for drill in WEEKLY_DRILLS)])
 def test_drill_passes(lab, drill):
     lab.play(f"playbooks/drills/{drill}.yml", "-e", json.dumps({"drill_reports": str(REPORTS)}))
 
