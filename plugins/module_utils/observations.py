@@ -78,8 +78,7 @@ class Job:
     """One job of the test application. `executors` maps active executor IDs to host:port, or is None if Spark's API did not respond.
 
     `begun_again` lists the tasks that were lost with their executor and ran again, each as (original host, restart time).
-    `failed_fetches` has the end times of the tasks that were blocked in a fetch from a lost host. `failed_fetch_starts` has their start
-    times in the same order, and is empty in a recording of 0.6.0.
+    `failed_fetches` has the end times of the tasks that were blocked in a fetch from a lost host.
     """
 
     begin: float
@@ -89,7 +88,6 @@ class Job:
     executors: Mapping[str, str] | None
     begun_again: tuple[tuple[str, float], ...] = ()
     failed_fetches: tuple[float, ...] = ()
-    failed_fetch_starts: tuple[float, ...] = ()
 
 
 @dataclass
@@ -238,9 +236,8 @@ def parse_load(lines: Iterable[str]) -> Load:
         elif kind == "job":
             again = tuple((str(task["host"]), float(task["at"])) for task in entry.get("begun_again", ()))
             fetches = tuple(map(float, entry.get("failed_fetches", ())))
-            starts = tuple(map(float, entry.get("failed_fetch_starts", ())))
             executors = _hosts(entry["executors"])
-            job = Job(float(entry["begin"]), float(entry["end"]), entry["ok"] is True, entry["error"], executors, again, fetches, starts)
+            job = Job(float(entry["begin"]), float(entry["end"]), entry["ok"] is True, entry["error"], executors, again, fetches)
             load.jobs.append(job)
 
     parsed(read, lines, "load's file")

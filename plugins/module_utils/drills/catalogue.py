@@ -81,7 +81,7 @@ _LOST_TASKS = {
 }
 #: The same time if the host also ran the leader. A new sparkd leader gets 1 s more, because it must first connect to the application.
 _LOST_TASKS_WITH_LEADER = {SPARKD: Timeout(4, detections=1), APACHE: Timeout(0, failovers=1) + _LOST_TASKS[APACHE]}
-#: The time until a fetch from a lost host fails. The margin covers the task's startup.
+#: The time until a fetch from a lost host fails. The margin covers the start of the task, which follows the fault.
 _BLOCKED_FETCH = Timeout(4, fetch_timeouts=1)
 #: The time until a daemon is back after its host was switched on.
 _BOOT_S = {SPARKD: 60, APACHE: 120}

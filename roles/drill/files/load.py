@@ -226,17 +226,20 @@ def hold_before_fetch(lines: Any, targets: dict[str, str], response: Path) -> di
     return dict(counts.collect())
 
 
-def blocked_tasks(context: Any, targets: dict[str, str]) -> list[dict[str, Any]]:
-    """Return the last job's tasks that were blocked in a fetch from the executors in `targets`."""
+def failed_fetches(context: Any, targets: dict[str, str]) -> list[float]:
+    """Return the monotonic end times of the last job's tasks that were blocked in a fetch from the executors in `targets`."""
 
     def surviving_tasks() -> list[dict[str, Any]]:
         return [task for task in chain.from_iterable(last_job_tasks(context)) if task["executorId"] not in targets]
 
     # A new executor can finish the job while these tasks are still blocked. They then end as KILLED.
     wait_until(lambda: all(task["status"] != "RUNNING" for task in surviving_tasks()))
-    unsuccessful = [task for task in surviving_tasks() if task["status"] != "SUCCESS"]
-    # A task that starts after the driver has dropped the lost host's data fails without a fetch.
-    return [task for task in unsuccessful if "MetadataFetchFailed" not in task.get("errorMessage", "")]
+    ends = []
+    for task in surviving_tasks():
+        # A task that starts after the driver has dropped the lost host's data fails without a fetch.
+        if task["status"] != "SUCCESS" and "MetadataFetchFailed" not in task.get("errorMessage", ""):
+            ends.append(launched_at(task) + task["duration"] / 1000)
+    return ends
 
 
 def held_job(context: Any, lines: list[str], right: dict[str, int], partitions: int, request_file: Path) -> dict[str, Any]:
@@ -256,12 +259,7 @@ def held_job(context: Any, lines: list[str], right: dict[str, int], partitions: 
     if request["stage"] == "map":
         return record_job(lambda: hold_in_map(distributed, targets, response), right)
     record = record_job(lambda: hold_before_fetch(distributed, targets, response), right)
-    blocked = blocked_tasks(context, targets) if record["ok"] else []
-    return {
-        **record,
-        "failed_fetches": [launched_at(task) + task["duration"] / 1000 for task in blocked],
-        "failed_fetch_starts": [launched_at(task) for task in blocked],
-    }
+    return {**record, "failed_fetches": failed_fetches(context, targets) if record["ok"] else []}
 
 
 def stopped(context: Any) -> bool:

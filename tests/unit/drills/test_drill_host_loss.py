@@ -101,13 +101,6 @@ def test_the_last_blocked_fetch_counts(seconds: list[int], value: int | None, ok
     assert (check.value, check.ok) == (value, ok)
 
 
-@pytest.mark.parametrize(("start", "end", "value", "ok"), [(26, 47, 21, True), (26, 67, 41, False), (-10, 36, 36, True)])
-def test_a_blocked_fetch_counts_from_the_fault_or_its_tasks_later_start(start: int, end: int, value: int, ok: bool) -> None:
-    load = ran(ok=True, error=None, failed_fetches=[KILL + 20, KILL + end], failed_fetch_starts=[KILL, KILL + start])
-    check = Drill().have(load=load).check("blocked_fetch")
-    assert (check.value, check.ok) == (value, ok)
-
-
 @pytest.mark.parametrize(("stage", "stall"), [("map", 6), ("", 12)])
 def test_holding_a_job_does_not_count_as_a_stall(stage: str, stall: int) -> None:
     load = ran(until=KILL - 5) + ran(since=KILL + 6)

@@ -161,22 +161,11 @@ def lost_tasks(facts: Facts) -> Check:
     return at_most(facts, "max_lost_tasks_s", text, value, "s", "no task was on the lost host")
 
 
-def _blocked_seconds(facts: Facts) -> list[float]:
-    """Return the time for which each task was blocked in a fetch from the lost host."""
-    if facts.fault_at is None:
-        return []
-    seconds = []
-    for job in facts.load.jobs:
-        starts = job.failed_fetch_starts or [facts.fault_at] * len(job.failed_fetches)
-        for start, end in zip(starts, job.failed_fetches, strict=False):
-            # A task that waits for a free core starts its fetch long after the fault, and then needs the whole fetch timeout.
-            seconds.append(end - max(start, facts.fault_at))
-    return seconds
-
-
 def blocked_fetch(facts: Facts) -> Check:
-    """Check the longest time for which a fetch of shuffle data from the lost host blocked a task."""
-    value = max(_blocked_seconds(facts), default=None)
+    """Check the time until all tasks that fetched shuffle data from the lost host were unblocked."""
+    at = facts.fault_at
+    ends = [end for job in facts.load.jobs for end in job.failed_fetches]
+    value = max(ends) - at if ends and at is not None else None
     return at_most(facts, "max_blocked_fetch_s", "until blocked fetches failed", value, "s", "no task fetched from the lost host")
 
 
