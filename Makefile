@@ -95,7 +95,7 @@ processes = -n "$$(scripts/test-processes $(1))"
 test: validate-tools check integration-core ## Run ruff, mypy, unit tests, the fault simulation and a few tests with real ZooKeeper and Spark
 
 .PHONY: test-extra
-test-extra: lint docs molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root, takes about half an hour)
+test-extra: lint docs molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root)
 
 .PHONY: check
 check: lint-python unit ## Run ruff, mypy, unit tests and the fault simulation
