@@ -503,7 +503,7 @@ _ALL: tuple[Drill, ...] = (
         "zookeeper_quorum_loss",
         "ensemble",
         "ZooKeeper temporarily loses its quorum",
-        "Sends SIGKILL to enough ZooKeeper servers to break the quorum, and keeps them down for 20 s.",
+        "Sends SIGKILL to enough ZooKeeper servers to break the quorum, and keeps them down for at least 20 s.",
         steps_ensemble.zookeeper_quorum_loss,
         _OUTAGE,
         bounds={
@@ -526,7 +526,7 @@ _ALL: tuple[Drill, ...] = (
         "ensemble_data_loss",
         "ensemble",
         "ZooKeeper loses all data",
-        "Kills all ZooKeeper servers, deletes their data and starts them after 10 s. The masters must restore the cluster state.",
+        "Kills all ZooKeeper servers, deletes their data and keeps them down for at least 10 s. The masters must restore the state.",
         steps_ensemble.ensemble_data_loss,
         _OUTAGE,
         bounds={

@@ -11,6 +11,8 @@ STOPPED_S, AWAKE_S = 0.2, 0.05
 SLOW_S = 20.0
 AWAY_S = 20.0
 GONE_S = 10.0
+#: A leader may report ALIVE until its session expires. The check nobody_leads needs 5 s after that.
+LEADERLESS_S = 6.0
 
 
 def follower(scene: Scene) -> str:
@@ -29,6 +31,11 @@ def _away(scene: Scene, down: list[Fault], why: str, seconds: float) -> list[Ste
         wait_steps.leader(scene),
         Pause(3, "the ensemble has recovered"),
     ]
+
+
+def _outage_s(scene: Scene, minimum_s: float) -> float:
+    """Return the duration of an outage that outlasts the leader's session."""
+    return max(minimum_s, float(scene.settings["session_s"]) + LEADERLESS_S)
 
 
 def zookeeper_follower_loss(scene: Scene) -> list[Step]:
@@ -50,20 +57,20 @@ def lost_quorum(scene: Scene) -> list[str]:
 
 
 def zookeeper_quorum_loss(scene: Scene) -> list[Step]:
-    """Kill enough servers to break the quorum, and restart them after AWAY_S."""
+    """Kill enough servers to break the quorum, and restart them after at least AWAY_S."""
     down = [
         faults.hold_down(
             scene, faults.ZOOKEEPER, name, what=f"SIGKILL of the ZooKeeper server on {name}, which is kept down", after_s=faults.SOON_S
         )
         for name in lost_quorum(scene)
     ]
-    return _away(scene, down, "there is no quorum", AWAY_S)
+    return _away(scene, down, "there is no quorum", _outage_s(scene, AWAY_S))
 
 
 def ensemble_data_loss(scene: Scene) -> list[Step]:
     """Kill all servers, delete their data and restart them."""
     lost = [faults.lose_data(scene, name) for name in scene.servers]
-    return _away(scene, lost, "all ZooKeeper servers are down and empty", GONE_S)
+    return _away(scene, lost, "all ZooKeeper servers are down and empty", _outage_s(scene, GONE_S))
 
 
 def zookeeper_slow(scene: Scene) -> list[Step]:

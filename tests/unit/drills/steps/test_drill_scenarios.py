@@ -14,6 +14,7 @@ from drill_scenes import scene
 from jinja2.nativetypes import NativeEnvironment
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DRILLS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.leader import NOBODY_S
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import APACHE, KINDS, SPARKD, Drill
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults as same_faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import rollback
@@ -263,6 +264,14 @@ def test_the_ensemble_loses_a_follower_its_leader_or_its_quorum() -> None:
         "leads",
     ], "none returns before all have lost their data"
     assert describe_steps("zookeeper_slow")[:3] == [f"fault slow-zookeeper-{name}" for name in "abc"]
+
+
+@pytest.mark.parametrize("name", ["zookeeper_quorum_loss", "ensemble_data_loss"])
+@pytest.mark.parametrize("session_s", [4, 12, 40])
+def test_an_ensembles_outage_can_be_observed_after_the_leaders_session(name: str, session_s: int) -> None:
+    steps = DRILLS[name].steps(scene(settings={**scene().settings, "session_s": session_s}))
+    outage = next(step for step in steps if isinstance(step, Pause))
+    assert outage.seconds > session_s + NOBODY_S
 
 
 def test_target_worker_is_preferably_not_a_master() -> None:
