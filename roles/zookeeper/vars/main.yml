@@ -36,9 +36,10 @@ _zookeeper_classpath: "{{ zookeeper_conf_dir }}:{{ _zookeeper_kind.classpath }}"
 _zookeeper_options: >-
   {{ zookeeper_java_opts | spark_ha.standalone.jvm_options(lookup('spark_ha.standalone.has_secret', 'zookeeper_java_opts')) }}
 _zookeeper_secrets_file: "{{ zookeeper_conf_dir }}/secrets.opts"
+# The optimizing compiler would use more than a third of a starting server's CPU time, at a higher priority than the host's jobs.
 _zookeeper_command: >-
   {{ [cluster_java_home ~ '/bin/java', '-Xmx' ~ zookeeper_heap | spark_ha.standalone.heap, '-XX:+ExitOnOutOfMemoryError',
-      '-XX:-UsePerfData', '-Dzookeeper.jmx.log4j.disable=true']
+      '-XX:-UsePerfData', '-XX:TieredStopAtLevel=1', '-Dzookeeper.jmx.log4j.disable=true']
      + _zookeeper_options.public + (['@' ~ _zookeeper_secrets_file] if _zookeeper_options.secret_file else [])
      + ['-cp', _zookeeper_classpath, 'org.apache.zookeeper.server.quorum.QuorumPeerMain', zookeeper_conf_dir ~ '/zoo.cfg'] }}
 _zookeeper_config: "{{ lookup('spark_ha.standalone.template', 'zookeeper/zoo.cfg.j2') }}"

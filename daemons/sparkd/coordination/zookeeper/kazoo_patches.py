@@ -228,6 +228,18 @@ class _Connection(ConnectionHandler):  # type: ignore[misc]
         return True
 
 
+def connection_retry(*, uses_tls: bool) -> KazooRetry:
+    """Return the pauses between the rounds of connection attempts.
+
+    A server without a quorum completes each TLS handshake before it rejects the client. Five rounds per second from each of three masters
+    take half a core, which delays a starting server and the jobs on its host. With TLS, the pause therefore grows with the outage. It stays
+    short during an election, because it is about a fifth of the earlier pauses' sum.
+    """
+    if uses_tls:
+        return KazooRetry(max_tries=-1, delay=0.05, backoff=1.2, max_jitter=0.2, max_delay=1.0)
+    return KazooRetry(max_tries=-1, delay=0.05, backoff=1.5, max_jitter=0.4, max_delay=0.2)
+
+
 class Client:
     """One ZooKeeper session. The attribute `kazoo` is the underlying client, whose threads run between `start` and `stop`."""
 
@@ -237,14 +249,13 @@ class Client:
         handler.wait_s = max(MIN_CONNECT_TIMEOUT_S, session_s * FIRST_WAIT_SHARE)
         # With the ACL scheme "auth", the server computes the password digest itself. This works with any `digestAlg` setting on the server.
         self.acl: list[Any] = [make_acl("auth", USER, all=True)] if secret else list(OPEN_ACL_UNSAFE)
-        retry = KazooRetry(max_tries=-1, delay=0.05, backoff=1.5, max_jitter=0.4, max_delay=0.2)
         self.kazoo: Any = KazooClient(
             hosts=hosts,
             timeout=session_s,
             handler=handler,
             auth_data=[("digest", f"{USER}:{secret}")] if secret else None,
             default_acl=self.acl,
-            connection_retry=retry,
+            connection_retry=connection_retry(uses_tls=tls is not None),
             command_retry=KazooRetry(max_tries=1),
             logger=_log,
         )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import socket
+import ssl
 import struct
 import threading
 import time
@@ -311,3 +312,26 @@ async def test_a_repeated_watch_reuses_one_function() -> None:
     wake, other = asyncio.Event(), asyncio.Event()
     assert {one.watcher(wake.set) for _ in range(10)} == {one.watcher(wake.set)}
     assert one.watcher(other.set) is not one.watcher(wake.set)
+
+
+def pauses_during_outage(tls: ssl.SSLContext | None, outage_s: float) -> list[float]:
+    """Return a client's pauses between its rounds of connection attempts, without jitter."""
+    pauses: list[float] = []
+    retry = Client("127.0.0.1:1", 12, tls=tls).connection.retry_sleeper
+    retry.max_jitter = 0
+    retry.interrupt = None
+    retry.sleep_func = pauses.append
+
+    def connect() -> None:
+        if sum(pauses) < outage_s:
+            raise ConnectionLoss
+
+    retry(connect)
+    return pauses
+
+
+def test_tls_handshakes_become_rare_in_a_long_outage_but_not_during_an_election() -> None:
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    assert max(pauses_during_outage(tls, 1)) < 0.25
+    assert pauses_during_outage(tls, 20)[-10:] == [1.0] * 10
+    assert max(pauses_during_outage(None, 20)) == 0.2
