@@ -16,6 +16,7 @@ THRESHOLDS = {
     "leader_power_cut": ("max_failover_s", 14),
     "leader_power_cut_both": ("max_failover_s", 25),
 }
+ABANDONED_FETCH = "the driver has discarded its copy of shuffle_"
 GATE_DRILLS = [
     "worker_power_cut",
     "worker_power_cut_fetch",
@@ -38,7 +39,11 @@ def deployment(lab):
 def test_drill_passes(lab, drill):
     lab.play(f"playbooks/drills/{drill}.yml", "-e", json.dumps({"drill_reports": str(REPORTS)}))
 
-    report = json.loads(max(REPORTS.glob(f"{drill}-*/report.json")).read_text())
+    report_file = max(REPORTS.glob(f"{drill}-*/report.json"))
+    report = json.loads(report_file.read_text())
     assert report["verdict"] == "passed"
     if drill in THRESHOLDS:
         assert THRESHOLDS[drill] in [(check["name"], check["bound"]) for check in report["checks"]]
+    if drill == "worker_power_cut_fetch":
+        # The plugin LostHosts uses Spark's internals. If a new version lacks them, the drill can still pass with Spark's own timeouts.
+        assert ABANDONED_FETCH in report_file.with_name("load.log").read_text()

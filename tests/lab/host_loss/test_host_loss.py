@@ -54,7 +54,7 @@ def test_a_job_survives_a_fetch_from_a_dead_host(lab, session):
     victim = faults.choose_victim(lab, faults.MASTER)
     session.finish()
     measurements.print_figures("power cut before a fetch", [lose_host(lab, session, victim, fetch=True)])
-    assert session.times_of("FetchFailed(")
+    assert session.times_of("the driver has discarded its copy of shuffle_")
 
 
 @pytest.mark.parametrize(

@@ -69,7 +69,8 @@ def executor(
     placeholders = {f"{{{{{name}}}}}": str(value) for name, value in values.items()}
     options = (text.replace("{{APP_ID}}", ref.owner).replace("{{EXECUTOR_ID}}", str(ref.number)) for text in command.java_opts)
     more = ("--resourcesFile", f"{place.private}/{RESOURCES_FILE}") if resources else ()
-    plugins = ["sparkd.CheckpointCheck", "sparkd.FetchedFiles"]
+    # LostHosts replaces the transfer service, so it must precede BlockMigration, which changes that service.
+    plugins = ["sparkd.CheckpointCheck", "sparkd.FetchedFiles", "sparkd.LostHosts"]
     if JOB_VARIABLE in command.environment:
         plugins.append("sparkd.ProjectFiles")
     if adaptive_defaults.VARIABLE in command.environment:

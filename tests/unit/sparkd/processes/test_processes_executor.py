@@ -61,7 +61,7 @@ def test_executor_command_matches_spark(place: LaunchContext) -> None:
         *("@/p/java.options", "Main"),
         *("--worker-url", "{{WORKER_URL}}", "--executor-id", "3", "w1", "2", "7", "x{{CORES}}"),
     )
-    plugin = '"-Dspark.plugins.defaultList=sparkd.CheckpointCheck,sparkd.FetchedFiles"\n'
+    plugin = '"-Dspark.plugins.defaultList=sparkd.CheckpointCheck,sparkd.FetchedFiles,sparkd.LostHosts"\n'
     plugin += '"-Dspark.metrics.conf.executor.source.sparkd.class=sparkd.InitialFiles"\n'
     assert plan.worker_url and plan.files == {"java.options": plugin + '"-Dlog=/tmp/app-1-3.log"\n"-Dspark.ssl.keyPassword=a b"\n'}
     url = "http://w1:8081/logPage/?appId=app-1&executorId=3&logType="

@@ -12,6 +12,7 @@ import org.apache.spark.api.plugin.DriverPlugin;
 import org.apache.spark.api.plugin.ExecutorPlugin;
 import org.apache.spark.api.plugin.PluginContext;
 import org.apache.spark.api.plugin.SparkPlugin;
+import org.apache.spark.network.netty.NettyBlockTransferService;
 import org.apache.spark.storage.BlockId;
 import org.apache.spark.storage.BlockInfo;
 import org.apache.spark.storage.BlockManager;
@@ -63,7 +64,7 @@ public class BlockMigration implements SparkPlugin, ExecutorPlugin {
     private static void uploadAsStreams(BlockManager manager) throws ReflectiveOperationException {
         // Only the transfer service gets the property, because it would also send fetched shuffle blocks to the disk.
         Object service = manager.blockTransferService();
-        Field conf = service.getClass().getDeclaredField("conf");
+        Field conf = NettyBlockTransferService.class.getDeclaredField("conf");
         conf.setAccessible(true);
         conf.set(service, manager.conf().clone().setIfMissing("spark.network.maxRemoteBlockSizeFetchToMem", "1m"));
     }
