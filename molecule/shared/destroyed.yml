@@ -14,6 +14,9 @@
   gather_facts: false
   any_errors_fatal: true
   become: true
+  vars:
+    # An earlier play may have discovered the cluster's Python, which destroy.yml has removed.
+    ansible_python_interpreter: /usr/bin/python3
   tasks:
     - name: Verify that no unit, software or process remains
       ansible.builtin.shell: |
