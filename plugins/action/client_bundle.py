@@ -31,6 +31,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import files as config_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.precedence import COPIED_FILE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.processes.launching import python_site
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import writes_jar
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 
@@ -49,6 +50,7 @@ FILES = (
     PYTHON_CHECK,
     REQUIREMENTS,
     *SITE_FILES,
+    writes_jar.NAME,
     "token",
     "connect.sh",
     "connect.token",
@@ -105,6 +107,8 @@ class ActionModule(HostAction):
             files[REQUIREMENTS] = pythons.requirements_text(python).encode()
         if adaptive_defaults.PROPERTY in properties:
             files |= {file: Path(python_site.__file__).with_name(file).read_bytes() for file in SITE_FILES}
+        if submits and variables["spark_daemons"] == "sparkd":
+            files[writes_jar.NAME] = Path(writes_jar.PATH).read_bytes()
         if variables["cluster_connect"] and (granted.connect if secure else submits):
             templates.append("connect.sh")
             files |= {"connect.token": f"{connect_settings.token(granted.connect)}\n".encode()} if secure else {}

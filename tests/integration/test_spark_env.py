@@ -21,6 +21,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python
 from sparkd.config import loader, sources
 from sparkd.config.child_env import inherited
 from sparkd.localcluster.process import MARK
+from sparkd.shared import writes_jar
 from sparkd.up import LocalCluster
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -409,6 +410,7 @@ def as_user(conf: Path, *caller: str, **given: str) -> tuple[dict[str, str], str
     return dict(entry.split("=", 1) for entry in done.stdout.split("\0") if "=" in entry), done.stderr
 
 
+WRITES_JAR = f"/opt/sparkd/current/lib/{writes_jar.RELATIVE_PATH}"
 SUBMIT = ("spark-class", "org.apache.spark.deploy.SparkSubmit")
 
 
@@ -430,6 +432,13 @@ def test_an_ordinary_user_gets_everything_but_the_secrets_and_a_warning(conf: Pa
     assert all(text in warnings for text in ("spark-env-secrets.sh", "spark-defaults.conf", "hive-site.xml", "usermod -aG spark"))
 
 
+def test_only_applications_get_the_jar_for_writes_and_only_once(rendered: Path, tmp_path: Path) -> None:
+    (tmp_path / "spark-env.sh").write_text((rendered / "sparkd.spark-env.sh").read_text())
+    assert as_user(tmp_path, *SUBMIT, SPARK_DIST_CLASSPATH="/own.jar")[0]["SPARK_DIST_CLASSPATH"] == f"/own.jar:{WRITES_JAR}"
+    assert as_user(tmp_path, *SUBMIT, SPARK_DIST_CLASSPATH=writes_jar.PATH)[0]["SPARK_DIST_CLASSPATH"] == writes_jar.PATH
+    assert "SPARK_DIST_CLASSPATH" not in environment(rendered, "sparkd")
+
+
 def test_a_separate_user_gets_a_secret_and_keeps_the_configuration_directory(rendered: Path) -> None:
     """Another directory would put the files in spark_conf_dir after the jars, and would turn off the class data archive."""
     conf = rendered / "separate"
@@ -438,7 +447,7 @@ def test_a_separate_user_gets_a_secret_and_keeps_the_configuration_directory(ren
     secret.touch()
     (conf / "spark-env.sh").write_text(json.loads((rendered / "separate.json").read_text())[f"{conf}/spark-env.sh"]["content"])
     env, _ = as_user(conf, *SUBMIT, SPARK_SUBMIT_OPTS="-Down=1")
-    assert (env["SPARK_CONF_DIR"], env.get("SPARK_DIST_CLASSPATH")) == (str(conf), None)
+    assert (env["SPARK_CONF_DIR"], env["SPARK_DIST_CLASSPATH"]) == (str(conf), WRITES_JAR)
     assert shlex.split(env["SPARK_SUBMIT_OPTS"]) == [f"@{secret}", "-Down=1"]
     assert "SPARK_SUBMIT_OPTS" not in as_user(conf, "spark-class", "org.apache.spark.deploy.history.HistoryServer")[0]
 

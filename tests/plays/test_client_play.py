@@ -16,6 +16,7 @@ from computed_defaults import portable_defaults
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import names, pem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_extras, python_packages
+from sparkd.shared import writes_jar
 
 
 def contents(directory: Path) -> dict[str, bytes]:
@@ -134,6 +135,11 @@ def test_a_bundle_with_the_recommended_defaults_extends_pyspark(tmp_path: Path) 
     printed = subprocess.check_output(["sh", "-c", script], cwd=bundle, env={"PATH": "/usr/bin:/bin", "PYTHONPATH": "/srv"}, text=True)
     assert printed.splitlines() == [f"{bundle}:/srv", f"{bundle}/sparkd_pyspark.py"]
     assert "RegexFilter" in (bundle / "log4j2.properties").read_text()
+
+    script = ". ./env.sh; . ./env.sh; echo $SPARK_DIST_CLASSPATH"
+    printed = subprocess.check_output(["sh", "-c", script], cwd=bundle, env={"PATH": "/usr/bin:/bin"}, text=True)
+    assert printed == f"{bundle / writes_jar.NAME}\n"
+    assert (bundle / writes_jar.NAME).read_bytes() == Path(writes_jar.PATH).read_bytes()
 
 
 def test_a_bundle_copies_the_deployed_portable_defaults_and_names_the_others(tmp_path: Path) -> None:

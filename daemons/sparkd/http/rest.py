@@ -25,6 +25,7 @@ from ..core.states import MasterStatus
 from ..core.submitter import claimed_user
 from ..core.values import DriverDescription, Json
 from ..errors import NotAlive, NotDurable, repeat_advice
+from ..shared import writes_jar
 from . import scope, views
 from .interfaces import MasterInterface, once_stored
 from .responses import BadBody, parse_json, read_body
@@ -169,6 +170,7 @@ def describe(submission: Submission, daemon: MasterInterface, environ: Mapping[s
     if main_class is None:
         raise _malformed(_MISSING, "Main class is missing.")
     given = {key: _substituted(value, environ) for key, value in (submission.properties or {}).items()}
+    variables = writes_jar.remove_from(submission.environment)
     arguments = submission.arguments
     if main_class == _SPARK_SUBMIT and "spark.app.name" in given:
         arguments = ("-c", f"spark.app.name={given['spark.app.name']}", *arguments)
@@ -179,9 +181,7 @@ def describe(submission: Submission, daemon: MasterInterface, environ: Mapping[s
             resource=resource,
             main_class=main_class,
             arguments=arguments,
-            environment={
-                key: _substituted(value, environ) for key, value in submission.environment.items() if key not in _HOST_SPECIFIC and key
-            },
+            environment={key: _substituted(value, environ) for key, value in variables.items() if key not in _HOST_SPECIFIC and key},
             properties={**given, "spark.master": _driver_master_url(given.get("spark.master", ""), daemon)},
             java_options=driver_properties.java_options(given),
             class_path=driver_properties.class_path(given),

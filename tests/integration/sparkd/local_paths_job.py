@@ -33,6 +33,11 @@ def stream(path):
     writer.start(path, "csv", partitionBy="part", checkpointLocation=f"{path}-checkpoint").awaitTermination()
 
 
+def write_with_new_hadoop_api(path):
+    pairs = context.range(100, numSlices=2).keyBy(str)
+    pairs.saveAsNewAPIHadoopFile(path, "org.apache.hadoop.mapreduce.lib.output.TextOutputFormat")
+
+
 def count_in_stream(checkpoint):
     counts = spark.readStream.schema(rows.schema).csv(f"{shared}/append").groupBy().count()
     writer = counts.writeStream.trigger(availableNow=True).outputMode("complete").queryName("counts")
@@ -60,6 +65,7 @@ WRITES = {
     "dynamic": rows.write.mode("overwrite").option("partitionOverwriteMode", "dynamic").partitionBy("part").csv,
     "algorithm 2": rows.write.option("mapreduce.fileoutputcommitter.algorithm.version", 2).csv,
     "rdd": context.range(100, numSlices=2).saveAsTextFile,
+    "rdd with a factory": write_with_new_hadoop_api,
     "stream": stream,
 }
 for name, write in WRITES.items():

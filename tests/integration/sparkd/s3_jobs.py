@@ -2,6 +2,7 @@
 
 import json
 import os
+import signal
 import subprocess
 import sys
 import tempfile
@@ -10,6 +11,8 @@ from pathlib import Path
 
 from data_servers import NO_METADATA, ROOT, spark_home, with_upload_dates
 from local_path_jobs import OPTIONS
+
+from sparkd.shared import writes_jar
 
 PLAY = """
 - hosts: all
@@ -49,12 +52,30 @@ def install(root, variables):
     return home
 
 
+def client_environment(home):
+    """Return the environment of a client-mode driver with a Spark from `install`, on a host of a sparkd cluster."""
+    return writes_jar.add_to(os.environ | NO_METADATA | {"SPARK_HOME": str(home), "SPARK_CONF_DIR": str(home.parent / "conf")})
+
+
+def local_submit(home, master="local[1]"):
+    return [home / "bin/spark-submit", "--master", master, *OPTIONS, "--conf", "spark.eventLog.enabled=false"]
+
+
+def kill_and_repeat_append(home, s3, table):
+    """Run killed_append_job.py twice, with a Spark from `install`. The first run must die, and the second must succeed."""
+    with with_upload_dates(s3) as endpoint, tempfile.TemporaryDirectory() as directory:
+        command = [*local_submit(home), "--conf", f"spark.hadoop.fs.s3a.endpoint={endpoint}"]
+        command += [Path(__file__).with_name("killed_append_job.py"), table]
+        for expected in (-signal.SIGKILL, 0):
+            done = subprocess.run(command, cwd=directory, env=client_environment(home), capture_output=True, text=True, timeout=600)
+            assert done.returncode == expected, done.stdout[-3000:] + done.stderr[-3000:]
+
+
 def append_twice(home, s3, table, applications):
     """Run the overlapping writes of appends_job.py in one application or in two, with a Spark from `install`. Both must succeed."""
-    environ = os.environ | NO_METADATA | {"SPARK_HOME": str(home), "SPARK_CONF_DIR": str(home.parent / "conf")}
+    environ = client_environment(home)
     with with_upload_dates(s3) as endpoint, tempfile.TemporaryDirectory() as signals, ThreadPoolExecutor() as threads:
-        master = "local[2]" if applications == 1 else "local[1]"  # Each write has one core.
-        command = [home / "bin/spark-submit", "--master", master, *OPTIONS, "--conf", "spark.eventLog.enabled=false"]
+        command = local_submit(home, "local[2]" if applications == 1 else "local[1]")  # Each write has one core.
         command += ["--conf", f"spark.hadoop.fs.s3a.endpoint={endpoint}", Path(__file__).with_name("appends_job.py"), table, signals]
 
         def run(writes):

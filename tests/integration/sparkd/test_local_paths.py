@@ -15,7 +15,7 @@ from spark_programs import MARGIN_S, home_of
 from unshared_cluster import UnsharedCluster
 
 HERE = Path(__file__).parent
-WRITES = ("parquet", "append", "leftover", "partitioned", "dynamic", "algorithm 2", "rdd", "stream")
+WRITES = ("parquet", "append", "leftover", "partitioned", "dynamic", "algorithm 2", "rdd", "rdd with a factory", "stream")
 
 
 def cluster_of(directory, line, **options):
@@ -23,16 +23,48 @@ def cluster_of(directory, line, **options):
     return UnsharedCluster(directory, masters=1, cores=1, recovery="none", environ=environ, **options)
 
 
-@pytest.mark.parametrize("line", ["4.3", pytest.param("3.5", marks=pytest.mark.gate)])
-def test_reads_work_and_writes_deliver_all_rows_or_fail(tmp_path, line):
+def variables_of_release(commit, directory):
+    """Return the environment variables with which a worker runs the daemons of an earlier release."""
+    archive = subprocess.run(["git", "archive", commit, "daemons"], cwd=HERE.parents[2], capture_output=True)
+    if archive.returncode:
+        pytest.skip(f"the clone lacks the commit {commit}: run git fetch --unshallow")
+    subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
+    return {"PYTHONPATH": str(directory / "daemons")}
+
+
+def submit_to_first_worker(cluster, files, *arguments):
+    """Run a project whose driver starts on worker-1. The workers with their own variables are stopped until then."""
+    for name in cluster.variables:
+        cluster.stop(name)
+    with ThreadPoolExecutor() as pool:
+        job = pool.submit(submit, cluster, files, *arguments)
+        until(lambda: job.done() or cluster.client().drivers("RUNNING"), MARGIN_S)
+        for name in cluster.variables:
+            cluster.child(name).start()
+        return job.result()
+
+
+@pytest.mark.parametrize(
+    ("line", "executors"),
+    [
+        ("4.3", "current"),
+        pytest.param("3.5", "current", marks=pytest.mark.gate),
+        pytest.param("4.3", "0.6.0", marks=pytest.mark.gate),
+        pytest.param("3.5", "0.6.0", marks=pytest.mark.slow),
+    ],
+)
+def test_reads_work_and_writes_deliver_all_rows_or_fail(tmp_path, line, executors):
+    # The executors of 0.6.0 lack the classes with which the driver commits.
+    variables = {"worker-2": variables_of_release("a0cfde24", tmp_path)} if executors == "0.6.0" else {}
     files = {"main.py": (HERE / "local_paths_job.py").read_text(), "module.py": "NAME = 'a '", "stdout": "project file"}
     files |= {"my data/sales.csv": "city\n" + "Oslo\n" * 200, "early.txt": "early", "late.txt": "uploaded", "my data/late.txt": "added"}
     files |= {f"days/day={day}/a": str(day) for day in range(40)}
-    with cluster_of(tmp_path, line, workers=2) as cluster:
+    with cluster_of(tmp_path, line, workers=2, variables=variables) as cluster:
         for disk in (cluster.shared, *cluster.disks.values()):
-            (disk / "leftover/_temporary/0").mkdir(parents=True)
+            (disk / "leftover/_temporary/0/task_1").mkdir(parents=True)
+            (disk / "leftover/_temporary/0/task_1/part-of-a-crashed-write").write_text("row\n")
             os.utime(disk / "leftover/_temporary/0", (1e9, 1e9))
-        done = submit(cluster, files, "--", cluster.shared, cluster.private)
+        done = submit_to_first_worker(cluster, files, "--", cluster.shared, cluster.private)
         (driver,) = cluster.client().drivers()
         command = [sys.executable, "-m", "sparkd.cli", "status", "--masters", "{}:{}".format(*cluster.rest[0]), driver["id"]]
         status = subprocess.run(command, capture_output=True, text=True, check=True).stdout
@@ -64,24 +96,14 @@ def test_reads_work_and_writes_deliver_all_rows_or_fail(tmp_path, line):
 
 @pytest.mark.gate
 def test_an_older_worker_and_a_worker_without_the_check_run_the_executors_of_a_new_driver(tmp_path):
-    archive = subprocess.run(["git", "archive", "c0fee45f", "daemons"], cwd=HERE.parents[2], capture_output=True)
-    if archive.returncode:
-        pytest.skip("the clone lacks release 0.3.0: run git fetch --unshallow")
-    subprocess.run(["tar", "-x", "-C", tmp_path], input=archive.stdout, check=True)
     # A barrier stage runs its tasks at the same time, so each executor runs one.
     rows = "pyspark.SparkContext().range(100, numSlices=2).barrier().mapPartitions(iter)"
     program = f"import pyspark, sys\nrows = {rows}\nfor path in sys.argv[1:]: rows.saveAsTextFile(path + '/out')"
     unchecked = {"SPARK_WORKER_OPTS": "-Dspark.sparkd.checkLocalWrites=false"}
-    variables = {"worker-2": unchecked, "worker-3": {"PYTHONPATH": str(tmp_path / "daemons")}}
-    with cluster_of(tmp_path, "4.3", workers=3, variables=variables) as cluster, ThreadPoolExecutor() as pool:
+    variables = {"worker-2": unchecked, "worker-3": variables_of_release("c0fee45f", tmp_path)}
+    with cluster_of(tmp_path, "4.3", workers=3, variables=variables) as cluster:
         assert cluster.client().call("GET", "/uploads")["without_fetch"] == ["127.0.0.1"]
-        for name in variables:  # The driver must start on worker-1.
-            cluster.stop(name)
         waiting = ("--total-executor-cores", "2", "--conf", "spark.scheduler.minRegisteredResourcesRatio=1")
-        job = pool.submit(submit, cluster, {"main.py": program}, *waiting, "--", cluster.shared, cluster.private)
-        until(lambda: cluster.client().drivers("RUNNING"), MARGIN_S)
-        for name in variables:
-            cluster.child(name).start()
-        job.result()
+        submit_to_first_worker(cluster, {"main.py": program}, *waiting, "--", cluster.shared, cluster.private)
     disks = (cluster.shared, *cluster.disks.values())
     assert [sum(len(path.read_text().split()) for path in disk.rglob("part-*")) for disk in disks] == [100, 0, 50, 50]

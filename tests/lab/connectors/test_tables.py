@@ -6,13 +6,16 @@ import os
 import secrets
 import subprocess
 import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import file_server
 import pytest
-from data_servers import NO_METADATA, S3, postgresql, recipes, seaweedfs
+from data_servers import NO_METADATA, S3, block, postgresql, recipes, seaweedfs
 from local_path_jobs import submit
 from pyarrow.dataset import dataset
-from s3_jobs import APPENDED, append_twice, install
+from s3_jobs import APPENDED, append_twice, client_environment, install, kill_and_repeat_append, local_submit
 from unshared_cluster import UnsharedCluster
 
 from sparkd.config import files
@@ -22,6 +25,13 @@ from .data_services import HERE, QUICK
 pytestmark = pytest.mark.usefixtures("orphans")
 all_versions = pytest.mark.parametrize("spark", ["3.5.10", "4.1.4", "4.3.0"], indirect=True)
 with_table_formats = pytest.mark.parametrize("spark", ["3.5.10", "4.1.4"], indirect=True)
+oldest_and_newest = pytest.mark.parametrize("spark", ["3.5.10", "4.3.0"], indirect=True)
+REPEATABLE_RECIPES = ("Overwrite one partition", "Identify a Delta Lake transaction")
+SESSION = """
+import os
+from pyspark.sql import SparkSession
+spark = SparkSession.builder.config("spark.databricks.delta.snapshotPartitions", 1).getOrCreate()
+"""
 KINDS = ("delta", "iceberg", "stream")
 
 
@@ -92,12 +102,54 @@ def test_overlapping_appends_on_s3_keep_all_rows_only_with_spark_4(spark, applic
         assert ids == APPENDED
 
 
-@pytest.mark.parametrize("spark", ["3.5.10", "4.3.0"], indirect=True)
-def test_overlapping_appends_on_a_mounted_directory_lose_rows(spark, tmp_path):
+@oldest_and_newest
+def test_overlapping_appends_on_a_mounted_directory_keep_all_rows_with_the_s3_connector(spark, tmp_path):
     append_twice(spark.home, spark.s3, tmp_path / "table", applications=2)
-    ids = local_ids(tmp_path / "table")
-    print(f"{len(ids)} of {len(APPENDED)} rows")
-    assert set(ids) < set(APPENDED), "the limit in docs/data.md and in preflight no longer applies"
+    assert local_ids(tmp_path / "table") == APPENDED
+
+
+@oldest_and_newest
+def test_a_killed_and_repeated_append_on_s3_writes_each_row_once(spark):
+    path = f"lake/data/{secrets.token_hex(4)}"
+    kill_and_repeat_append(spark.home, spark.s3, f"s3a://{path}")
+    assert spark.s3.column(path) == list(range(1000))
+
+
+def run_locally(spark, program, directory, variables=None):
+    """Run a program in its own application, and return its output."""
+    with tempfile.NamedTemporaryFile("w", suffix=".py", dir=directory) as file:
+        print(SESSION, program, sep="\n", file=file, flush=True)
+        environ = client_environment(spark.home) | (variables or {})
+        done = subprocess.run(
+            [*local_submit(spark.home), file.name], cwd=directory, env=environ, capture_output=True, text=True, timeout=600
+        )
+    assert done.returncode == 0, done.stdout[-3000:] + done.stderr[-3000:]
+    return done.stdout
+
+
+@oldest_and_newest
+def test_two_delta_writers_on_a_mounted_directory_commit_different_versions(spark, tmp_path):
+    append = "spark.range({}, {}).write.format('delta').mode('append').save(f'{{os.getcwd()}}/table')".format
+    run_locally(spark, append(0, 10), tmp_path)
+    variables = file_server.environment(tmp_path, f"delay:{tmp_path}")
+    with ThreadPoolExecutor() as threads:
+        list(threads.map(lambda start: run_locally(spark, append(start, start + 10), tmp_path, variables), (10, 20)))
+    assert len(list(tmp_path.glob("process-*"))) == 2, "the writers did not both try to commit version 1"
+    versions = sorted((tmp_path / "table/_delta_log").glob("*.json"))
+    actions = [json.loads(line) for version in versions for line in version.read_text().splitlines()]
+    committed = [str(tmp_path / "table" / action["add"]["path"]) for action in actions if "add" in action]
+    assert (len(versions), sorted(dataset(committed).to_table()["id"].to_pylist())) == (3, list(range(30)))
+
+
+@oldest_and_newest
+def test_the_recipes_for_a_repeated_job_write_each_day_once(spark, tmp_path):
+    writes = [block(heading, "python").replace("/srv/shared/data", str(tmp_path)) for heading in REPEATABLE_RECIPES]
+    # The last run repeats a day that precedes the newest day.
+    days = [("2027-01-02", 10), ("2027-01-02", 10), ("2027-01-01", 0), ("2027-01-02", 10)]
+    program = [f"day = {day!r}\nrows = spark.range({start}, {start + 10})\n{''.join(writes)}" for day, start in days]
+    program.append(f"print(sorted(row.id for row in spark.read.format('delta').load('{tmp_path}/payments').collect()))")
+    assert json.loads(run_locally(spark, "\n".join(program), tmp_path).splitlines()[-1]) == list(range(20))
+    assert local_ids(tmp_path / "orders") == list(range(20))
 
 
 @with_table_formats

@@ -14,6 +14,7 @@ from ...config import adaptive_defaults
 from ...core.values import ApplicationDescription, ProcessRef
 from ...rpc.spark.auth_settings import SECRET_VARIABLE
 from ...rpc.spark.messages import Command
+from ...shared import writes_jar
 from ..discovery import RESOURCES_FILE, allocation
 from . import java
 from .launch import Launch, LaunchContext, LaunchError, base_environment, check, with_tmp_dir
@@ -78,6 +79,8 @@ def executor(
     # An executor starts with its system properties, and the driver's properties override them.
     defaults = [f"-Dspark.plugins.defaultList={','.join(plugins)}"]
     defaults.append("-Dspark.metrics.conf.executor.source.sparkd.class=sparkd.InitialFiles")
+    # The jar sets this property itself only when Hadoop opens a FileSystem, but a task may use a FileContext first.
+    defaults.append("-Dsparkd.writes.local-fs=sparkd.writes.ExclusiveLocalFs")
     defaults += [] if place.check_local_writes else ["-Dspark.sparkd.checkLocalWrites=false"]
     filled = Command(
         command.main_class,
@@ -91,7 +94,7 @@ def executor(
     )
     try:
         trusted = base_environment(place, {}) if place.as_owner else None
-        argv, files = java.command_line(filled, memory_mb, place.spark_home, environment, place.private, trusted, [JAR])
+        argv, files = java.command_line(filled, memory_mb, place.spark_home, environment, place.private, trusted, [writes_jar.PATH, JAR])
     except java.JavaError as error:
         raise LaunchError(f"executor {ref}: {error}") from error
     check(argv, environment)

@@ -145,3 +145,7 @@ def test_jar_uses_the_client_minor_version_if_a_worker_has_it() -> None:
     for version, line in (("3.4.4", "3.4"), ("4.3.1-SNAPSHOT", "4.3"), ("3.5.9", ""), ("", "")):
         body = {"action": "CreateSubmissionRequest", "clientSparkVersion": version, "appResource": "a.jar", "mainClass": "X"}
         assert describe(Submission({**body, "sparkProperties": {}}), daemon, {}).spark_line == line
+
+
+def test_the_submitters_jar_for_writes_is_not_stored() -> None:
+    assert made({}, environmentVariables={"SPARK_DIST_CLASSPATH": "/laptop/sparkd-writes.jar"}).environment == {}

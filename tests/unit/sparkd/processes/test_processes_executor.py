@@ -22,6 +22,7 @@ from sparkd.processes.launching.launch import LaunchContext, LaunchError
 from sparkd.rpc.spark import codec
 from sparkd.rpc.spark.messages import Command
 from sparkd.rpc.suid.lines import SparkVersions
+from sparkd.shared import writes_jar
 from sparkd.shared.secret_keys import REDACTION_KEY, redaction_pattern
 
 REF = ProcessRef("executor", "app-1", 3)
@@ -56,13 +57,15 @@ def place(tmp_path: Path) -> LaunchContext:
 def test_executor_command_matches_spark(place: LaunchContext) -> None:
     plan = executor(REF, 7, 2, 512, COMMAND, place, ("/d1", "/d2"))
     home = place.spark_home
+    class_path = f"/its.jar:{home}/conf:{home}/jars/slf4j-api-2.0.17.jar:{home}/jars/*:/hc:{writes_jar.PATH}:{JAR}"
     assert plan.argv == (
-        *("/its/java/bin/java", "-cp", f"/its.jar:{home}/conf:{home}/jars/slf4j-api-2.0.17.jar:{home}/jars/*:/hc:{JAR}", "-Xmx512M"),
+        *("/its/java/bin/java", "-cp", class_path, "-Xmx512M"),
         *("@/p/java.options", "Main"),
         *("--worker-url", "{{WORKER_URL}}", "--executor-id", "3", "w1", "2", "7", "x{{CORES}}"),
     )
     plugin = '"-Dspark.plugins.defaultList=sparkd.CheckpointCheck,sparkd.FetchedFiles,sparkd.LostHosts"\n'
     plugin += '"-Dspark.metrics.conf.executor.source.sparkd.class=sparkd.InitialFiles"\n'
+    plugin += '"-Dsparkd.writes.local-fs=sparkd.writes.ExclusiveLocalFs"\n'
     assert plan.worker_url and plan.files == {"java.options": plugin + '"-Dlog=/tmp/app-1-3.log"\n"-Dspark.ssl.keyPassword=a b"\n'}
     url = "http://w1:8081/logPage/?appId=app-1&executorId=3&logType="
     assert plan.environment == {
@@ -177,9 +180,8 @@ def test_a_jvm_driver_runs_under_driver_wrapper(place: LaunchContext) -> None:
     properties = {"spark.app.name": "n", "spark.ssl.keyPassword": 'p "q"'}
     plan = launch.driver(DRIVER, jvm(properties=properties, java_options=("-Xss1m",), class_path=("/x.jar",)), place, "/d/app.jar")
     home, argv = place.spark_home, list(plan.argv)
-    assert argv[:4] == [
-        *("/opt/java/bin/java", "-cp", f"/x.jar:{home}/conf:{home}/jars/slf4j-api-2.0.17.jar:{home}/jars/*:/hc", "-Xmx512M")
-    ]
+    class_path = f"/x.jar:{home}/conf:{home}/jars/slf4j-api-2.0.17.jar:{home}/jars/*:/hc:{writes_jar.PATH}"
+    assert argv[:4] == ["/opt/java/bin/java", "-cp", class_path, "-Xmx512M"]
     assert {"-Dspark.app.name=n", "-Dspark.master=spark://h:7077", "-Dspark.driver.host=w1"} < set(private(plan))
     assert "-Xss1m" in argv
     assert argv[-7:] == ["@/p/java.options", launch.WRAPPER, "{{WORKER_URL}}", "/d/app.jar", "org.Main", "a", "1"]

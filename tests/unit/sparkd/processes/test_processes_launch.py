@@ -20,6 +20,7 @@ from sparkd.processes.launching.launch import LaunchContext, LaunchError
 from sparkd.processes.prepare import Preparer
 from sparkd.processes.supervise import Exit, FinalState, Restart, decide
 from sparkd.settings import WorkerSettings
+from sparkd.shared import writes_jar
 
 REF = ProcessRef("driver", "driver-2026-0001", 2)
 PLACE = LaunchContext(
@@ -56,6 +57,7 @@ def test_environment_includes_submission_and_spark_variables_but_not_daemon_vari
         "SPARK_LOCAL_DIRS": "/fast",
         "SPARK_DRIVER_ID": "driver-2026-0001",
         "SPARKD_ATTEMPT": "2",
+        "SPARK_DIST_CLASSPATH": writes_jar.PATH,
     }
 
 

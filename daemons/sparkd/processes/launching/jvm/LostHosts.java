@@ -48,7 +48,7 @@ import scala.reflect.ClassTag$;
  */
 public class LostHosts implements SparkPlugin, ExecutorPlugin {
     private static final Logger LOG = LoggerFactory.getLogger(LostHosts.class);
-    private static final String KEY = "spark.sparkd.abandonLostFetches";
+    private static final String KEY = "spark.ha.abandonLostFetches";
     private static final String UNAVAILABLE = "Fetches from a lost host will wait for Spark's timeouts: {}";
     private static final long POLL_MS = 250;
     /** A failed probe only causes a query to the driver, so its timeout can be short. */

@@ -1,0 +1,55 @@
+package sparkd.writes;
+
+import java.util.Objects;
+import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.FilterFileSystem;
+import org.apache.spark.SparkEnv;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes this jar's classes Hadoop's defaults in every JVM that has the jar on its class path.
+ *
+ * No Spark property names these classes, so no submission can carry them to a process without the jar. Hadoop instantiates every class in
+ * META-INF/services before it opens its first file system, which is the only reason why this class is a FileSystem.
+ *
+ * A driver sends its Hadoop configuration to its executors, which may lack the jar. The XML files therefore set each key to a variable,
+ * whose value is the stock class. A system property overrides a variable, and only a JVM with the jar has these system properties.
+ */
+public class Activation extends FilterFileSystem {
+    private static final Logger LOG = LoggerFactory.getLogger(Activation.class);
+
+    static {
+        try {
+            Configuration site = new Configuration();
+            if (site.get("mapreduce.outputcommitter.factory.scheme.file") == null) {
+                activate("file-committer", FileCommitter.Factory.class);
+            }
+            if (site.get("spark.sql.parquet.output.committer.class") == null) {
+                activate("parquet-committer", ParquetCommitter.class);
+            }
+            if (Objects.equals(site.get(ExclusiveLocalFs.IMPLEMENTATION_KEY), ExclusiveLocalFs.STOCK_IMPLEMENTATION)) {
+                activate("local-fs", ExclusiveLocalFs.class);
+            }
+        } catch (RuntimeException | LinkageError error) {
+            LOG.warn("Retried or overlapping writes to a shared directory can lose or repeat rows: {}", error.toString());
+        }
+    }
+
+    private static void activate(String name, Class<?> implementation) {
+        System.setProperty("sparkd.writes." + name, implementation.getName());
+        Configuration.addDefaultResource("sparkd/writes/" + name + ".xml");
+    }
+
+    /** Returns whether a Spark property has its default value, true. Spark copies a SQL session's properties into `conf`. */
+    static boolean isEnabled(String key, Configuration conf) {
+        SparkEnv env = SparkEnv.get();
+        String applicationValue = env == null ? "true" : env.conf().get(key, "true");
+        return !conf.get(key, applicationValue).trim().equalsIgnoreCase("false");
+    }
+
+    @Override
+    public String getScheme() {
+        return "sparkd-unused";
+    }
+}
