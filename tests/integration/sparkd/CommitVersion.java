@@ -1,4 +1,5 @@
 import java.io.OutputStream;
+import java.util.EnumSet;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.CreateFlag;
 import org.apache.hadoop.fs.FileAlreadyExistsException;
@@ -17,7 +18,7 @@ public class CommitVersion {
         FileContext files = FileContext.getFileContext(conf);
         for (String version : new String[] {"1.json", "2.json"}) {
             Path temporary = new Path(directory, arguments[1] + ".tmp");
-            try (OutputStream out = files.create(temporary, java.util.EnumSet.of(CreateFlag.CREATE))) {
+            try (OutputStream out = files.create(temporary, EnumSet.of(CreateFlag.CREATE))) {
                 out.write(arguments[1].getBytes());
             }
             try {
@@ -27,6 +28,13 @@ public class CommitVersion {
                 files.delete(temporary, false);
                 System.out.println("conflict");
             }
+        }
+        Path last = new Path(directory, "2.json");
+        try {
+            files.rename(last, last);
+            throw new AssertionError("A file was renamed to itself.");
+        } catch (FileAlreadyExistsException expected) {
+            // The tests check that the file still exists.
         }
     }
 }

@@ -36,7 +36,8 @@ def ids(table, form="parquet"):
 
 
 def staging_directories(table):
-    return sorted(str(path.relative_to(table)) for path in (*table.glob("_temporary/*"), *table.glob("_temporary-*")))
+    paths = [*table.glob("_temporary/*"), *table.glob("_temporary-*"), *table.glob(".spark-staging-*")]
+    return sorted(str(path.relative_to(table)) for path in paths)
 
 
 def leave_staged_file(table, name, age_days):
@@ -58,7 +59,7 @@ def test_retried_overlapping_and_overwriting_writes_keep_every_row_once(tmp_path
     program = {"main.py": (HERE / "shared_directory_job.py").read_text()}
     with cluster_of(tmp_path, line, workers=2) as cluster:
         tables = cluster.shared
-        for name, age_days in (("_temporary/0", 8), ("_temporary-committing-1", 8), ("_temporary/2", 6)):
+        for name, age_days in (("_temporary/0", 8), ("_temporary-committing-1", 8), (".spark-staging-a", 8), ("_temporary/2", 6)):
             leave_staged_file(tables / "abandoned", name, age_days)
         # The driver takes all cores of its worker, so the executor runs on the other worker.
         done = submit(cluster, program, "--cores", str(CORES), "--retries", "1", "--", tables)
@@ -68,7 +69,7 @@ def test_retried_overlapping_and_overwriting_writes_keep_every_row_once(tmp_path
 
     for name, form in (("parquet", "parquet"), ("json", "json"), ("partitioned", "parquet"), ("catalog", "parquet")):
         assert ids(tables / name, form) == ROWS, name
-        assert len(staging_directories(tables / name)) == 1, "only the killed attempt leaves its directory"
+        assert not (tables / name / "_temporary").exists(), "the retry removes the killed attempt's directory"
         assert (tables / name / "_SUCCESS").exists()
     assert ids(tables / "static") == [10, 12, 14, 16, 18]
     assert ids(tables / "dynamic") == [1, 3, 5, 7, 9, 10, 12, 14, 16, 18]

@@ -58,29 +58,33 @@ public class ExclusiveLocalFs extends ChecksumFs {
 
     /** Creates a hard link, or returns false if the file system has no hard links. Throws an exception if the target exists. */
     private static boolean link(java.nio.file.Path source, java.nio.file.Path target) throws IOException {
+        // This check comes first, so that a rename of a file to itself is not mistaken for a lost reply.
+        if (Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
+            throw conflict(target);
+        }
         try {
             Files.createLink(target, source);
             return true;
         } catch (IOException | UnsupportedOperationException error) {
-            if (Files.exists(target, LinkOption.NOFOLLOW_LINKS)) {
-                // If the reply of an NFS server is lost, the repeated request fails although the link exists.
-                if (Files.isRegularFile(target, LinkOption.NOFOLLOW_LINKS) && Files.isSameFile(source, target)) {
-                    return true;
-                }
-                throw new FileAlreadyExistsException("Rename destination " + target + " already exists.");
+            // If the reply of an NFS server is lost, the repeated request fails although the link exists.
+            if (Files.isRegularFile(target, LinkOption.NOFOLLOW_LINKS) && Files.isSameFile(source, target)) {
+                return true;
             }
             if (error instanceof java.nio.file.FileAlreadyExistsException) {
-                // An NFS client may have cached the target's absence.
-                throw new FileAlreadyExistsException("Rename destination " + target + " already exists.");
+                throw conflict(target);
             }
             if (canLink(source, target.getParent())) {
                 throw error;
             }
             if (Files.isWritable(target.getParent()) && !HAS_WARNED.getAndSet(true)) {
-                LOG.warn("{} has no hard links, so two writers can both commit the same version there: {}", target.getParent(), error.toString());
+                LOG.warn("{} has no hard links, so two writers can commit the same version: {}", target.getParent(), error.toString());
             }
             return false;
         }
+    }
+
+    private static FileAlreadyExistsException conflict(java.nio.file.Path target) {
+        return new FileAlreadyExistsException("Rename destination " + target + " already exists.");
     }
 
     /** Returns whether another name can be linked. Java does not report the error number of a failed link. */

@@ -14,7 +14,6 @@ import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.FileUtil;
@@ -36,11 +35,10 @@ final class Staging {
     private static final String KEY = "spark.ha.separateStaging";
     /** Spark sets this key for DataFrame writes. An RDD write does not send the driver's changes of the configuration to its tasks. */
     private static final String WRITE_ID_KEY = "spark.sql.sources.writeJobUUID";
-    private static final String TEMPORARY = FileOutputCommitter.PENDING_DIR_NAME;
-    private static final String COMMITTING_PREFIX = TEMPORARY + "-committing-";
+    static final String TEMPORARY = FileOutputCommitter.PENDING_DIR_NAME;
+    static final String COMMITTING_PREFIX = TEMPORARY + "-committing-";
     /** The driver creates this file before the tasks start. A task recreates a deleted staging directory, but not this file. */
-    private static final String SUCCESS = FileOutputCommitter.SUCCEEDED_FILE_NAME;
-    private static final long ABANDONED_AFTER_MS = TimeUnit.DAYS.toMillis(7);
+    static final String SUCCESS = FileOutputCommitter.SUCCEEDED_FILE_NAME;
     /** Another write can remove the empty _temporary, or can have created it without its final permissions. */
     private static final int CREATE_ATTEMPTS = 5;
     private static final long CREATE_PAUSE_MS = 100;
@@ -112,6 +110,7 @@ final class Staging {
             shareTemporary();
         }
         files.create(hadoopPath(directory.resolve(SUCCESS))).close();
+        AbandonedWrites.recordAttempt(directory);
     }
 
     /** Lets every account that can write to the output create its staging directory, also after this write has crashed. */
@@ -150,8 +149,8 @@ final class Staging {
         if (conf.getBoolean(FileOutputCommitter.SUCCESSFUL_JOB_OUTPUT_DIR_MARKER, true)) {
             publishSuccess();
         }
-        removeAbandoned(FileTime.fromMillis(started.toMillis() - ABANDONED_AFTER_MS));
         remove();
+        AbandonedWrites.removeFrom(output, started);
     }
 
     /** Moves a directory's content. Hadoop's merge would nest a partition's directory if another commit has just created it. */
@@ -197,49 +196,7 @@ final class Staging {
         temporary.toFile().delete();
     }
 
-    /** Removes the staging directories of crashed writes. Never fails. */
-    private void removeAbandoned(FileTime cutoff) {
-        try {
-            List<Path> candidates = list(output, COMMITTING_PREFIX + "*");
-            if (Files.isDirectory(temporary, LinkOption.NOFOLLOW_LINKS)) {
-                candidates.addAll(list(temporary, "[0-9]*"));
-            }
-            candidates.remove(committing);
-            for (Path candidate : candidates) {
-                removeIfUnchangedSince(candidate, cutoff);
-            }
-        } catch (IOException error) {
-            LOG.info("Cannot list the staging directories in {}: {}", output, error.toString());
-        }
-    }
-
-    private static void removeIfUnchangedSince(Path candidate, FileTime cutoff) {
-        try {
-            if (Files.isDirectory(candidate, LinkOption.NOFOLLOW_LINKS) && !hasChangedSince(candidate, cutoff)) {
-                // If the write is still alive, its commit must fail even while this removal is incomplete.
-                Files.deleteIfExists(candidate.resolve(SUCCESS));
-                FileUtil.fullyDelete(candidate.toFile());
-            }
-        } catch (IOException error) {
-            LOG.info("Cannot remove the staging directory {}: {}", candidate, error.toString());
-        }
-    }
-
-    private static boolean hasChangedSince(Path path, FileTime cutoff) throws IOException {
-        if (Files.getLastModifiedTime(path, LinkOption.NOFOLLOW_LINKS).compareTo(cutoff) > 0) {
-            return true;
-        }
-        if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
-            for (Path child : list(path, "*")) {
-                if (hasChangedSince(child, cutoff)) {
-                    return true;
-                }
-            }
-        }
-        return false;
-    }
-
-    private static List<Path> list(Path directory, String glob) throws IOException {
+    static List<Path> list(Path directory, String glob) throws IOException {
         List<Path> entries = new ArrayList<>();
         try (DirectoryStream<Path> stream = Files.newDirectoryStream(directory, glob)) {
             stream.forEach(entries::add);
