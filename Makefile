@@ -231,6 +231,7 @@ gate-tests: downloads $(integration_tools) workloads ## Run the slow tests that 
 
 .PHONY: slow
 slow: downloads $(integration_tools) ## Run the slow playbook and integration tests that run weekly instead of in CI
+	@$(stage) "Spark 3.5" scripts/spark-homes --download 3.5
 	@$(stage) "Slow playbook tests" pytest -q $(call processes,cpu-bound) $(slowest) -m slow tests/plays
 	@$(stage) "Slow integration tests-" pytest -v $(slowest) -m "slow and not interop" tests/integration
 
@@ -269,7 +270,7 @@ drills-recommended: tools-check ## Run the drills that lose a host, a daemon or 
 	@$(stage) "Recommended drills-" pytest -v -s tests/lab/faults/test_recommended_drills.py
 
 .PHONY: faults
-faults: tools-check ## Run most drills of drills-recommended, and then dead-host on the same lab (needs root)
+faults: tools-check ## Run five drills of drills-recommended, and then dead-host on the same lab (needs root)
 	@$(stage) "Faults-" pytest -v -s $(slowest) -m "not slow" tests/lab/faults
 
 .PHONY: example-upgrade

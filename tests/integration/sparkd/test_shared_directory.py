@@ -18,8 +18,7 @@ from unshared_cluster import UnsharedCluster
 
 from sparkd.shared import writes_jar
 
-pytestmark = pytest.mark.gate
-all_versions = pytest.mark.parametrize("line", ["4.3", "3.5"])
+all_versions = pytest.mark.parametrize("line", [pytest.param("4.3", marks=pytest.mark.gate), pytest.param("3.5", marks=pytest.mark.slow)])
 
 HERE = Path(__file__).parent
 ROWS = list(range(1000))

@@ -17,17 +17,9 @@ THRESHOLDS = {
     "leader_power_cut_both": ("max_failover_s", 25),
 }
 ABANDONED_FETCH = "the driver has discarded its copy of shuffle_"
-GATE_DRILLS = [
-    "worker_power_cut",
-    "worker_power_cut_fetch",
-    "leader_partition",
-    "leader_power_cut",
-    "leader_hang",
-    "zookeeper_quorum_loss",
-    "queued_drivers_survive",
-]
+GATE_DRILLS = ["worker_power_cut_fetch", "leader_partition", "leader_power_cut", "zookeeper_quorum_loss", "queued_drivers_survive"]
 #: A drill takes two to four minutes on 2 cores, so these variants of the gate's faults run weekly.
-WEEKLY_DRILLS = ["leader_partition_server", "leader_power_cut_both", "worker_kill", "ensemble_data_loss"]
+WEEKLY_DRILLS = ["worker_power_cut", "leader_hang", "leader_partition_server", "leader_power_cut_both", "worker_kill", "ensemble_data_loss"]
 
 
 @pytest.fixture(scope="module", autouse=True)
