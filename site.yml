@@ -156,6 +156,17 @@
     - name: Deploy the workers
       ansible.builtin.import_role: {name: spark_worker, rolespec_validate: false}
 
+# The role sparkd creates this group if the daemons accept more than one cluster secret.
+- name: Rotate the cluster secret
+  hosts: rotating_cluster_secret
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Switch to the new cluster secret, and retire the old secret
+      ansible.builtin.import_role: {name: sparkd, tasks_from: rotate, rolespec_validate: false}
+      tags: [spark_configure]
+
 # A cluster without history servers skips this play.
 - name: Deploy the history servers
   hosts: >-

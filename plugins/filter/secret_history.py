@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_history import Deployed, Secrets
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import secret_rotation
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_history import Deployed, Secrets, fingerprint
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.cluster_secrets import SEPARATOR
 
 
 def current_secrets(deployed: Mapping[str, Any], given: Mapping[str, str], rotate: Sequence[str]) -> dict[str, Any]:
@@ -26,9 +28,36 @@ def current_secrets(deployed: Mapping[str, Any], given: Mapping[str, str], rotat
     }
 
 
-def with_secret_history(chosen: Mapping[str, Any], deployed: Mapping[str, Any], now_s: float) -> dict[str, Any]:
-    """Return the selected secrets with the texts of the files that record their history."""
-    return {**chosen, **Deployed(**deployed).records(chosen, int(now_s * 1000))}
+def with_secret_history(
+    chosen: Mapping[str, Any], deployed: Mapping[str, Any], now_s: float, gradual: bool = False, given: str = ""
+) -> dict[str, Any]:
+    """Return the selected secrets with the texts of the files that record their history.
+
+    With `gradual`, a new cluster secret is only accepted at first. `rotation` then has the new secret's `version`, and the values that the
+    steps `send` and `retire` change. `given` is the cluster secret in the inventory.
+    """
+    hosts = Deployed(**deployed)
+    now_ms = int(now_s * 1000)
+
+    def values_of(step: secret_rotation.Step, replaced: Sequence[str] = ()) -> dict[str, str]:
+        secrets = {"cluster": step.sent, "cluster_accepted": SEPARATOR.join(step.accepted)}
+        return secrets | hosts.records({**chosen, **secrets}, now_ms, step.accepted, replaced)
+
+    current_id = hosts.compare("cluster").newest
+    if not gradual or not current_id:
+        return {**chosen, **values_of(secret_rotation.Step(chosen["cluster"]))}
+    is_requested = bool(given) or fingerprint("cluster", chosen["cluster"]) != current_id
+    first, *later = secret_rotation.plan(hosts.current(), chosen["cluster"] if is_requested else "")
+    if not later:
+        return {**chosen, **values_of(first)}
+    send, retire = later
+    replaced = send.accepted[:-1]
+    rotation = {
+        "version": hosts.version_of("cluster", retire.sent, now_ms),
+        "send": values_of(send, replaced),
+        "retire": values_of(retire, replaced),
+    }
+    return {**chosen, **values_of(first), "rotation": rotation}
 
 
 def current_master(secrets: Mapping[str, Secrets]) -> dict[str, str]:

@@ -6,7 +6,7 @@ DOCUMENTATION:
     - Add the selected secrets to their history.
     - This filter is internal to the collection's roles.
   author: spark-ha contributors (!UNKNOWN)
-  positional: deployed, now_s
+  positional: deployed, now_s, gradual, given
   options:
     _input:
       description: The selected secrets.
@@ -20,11 +20,19 @@ DOCUMENTATION:
       description: The current Unix time in seconds.
       type: float
       required: true
+    gradual:
+      description: Whether a change of the cluster secret is a rotation in steps.
+      type: bool
+      default: false
+    given:
+      description: The cluster secret in the inventory.
+      type: str
+      default: ""
 
 EXAMPLES: |
   value: "{{ chosen | spark_ha.standalone.with_secret_history(deployed, now().timestamp()) }}"
 
 RETURN:
   _value:
-    description: The input with the texts C(history), C(versions) and C(rest_history).
+    description: The input with the texts of the histories and of C(versions), and with the later steps of a C(rotation).
     type: dict

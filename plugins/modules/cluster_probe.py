@@ -390,6 +390,7 @@ def probe_host(params: dict[str, Any], external: list[tuple[str, int]]) -> dict[
         "exposed": responses["exposed"],
         "switching": os.path.lexists(security_probe.SWITCH_MARKER),
         "secret_versions": security_probe.secret_versions(params["state_dir"]) if params["state_dir"] else {},
+        "rotation_unfinished": bool(params["state_dir"]) and security_probe.rotation_unfinished(params["state_dir"]),
         "authorities": security_probe.authorities(),
         "unrotated": security_probe.unrotated(time.time()),
         "shared_secrets": security_probe.unrotated(time.time(), security_probe.SHARED_SECRETS_FILE),

@@ -69,6 +69,7 @@ untrusted:
 
 FILES = {
     "cluster": "cluster.secret",
+    "cluster_accepted": "accepted-cluster.secret",
     "rest": "rest.key",
     "rest_keys": "rest.keys",
     "revoked": "rest.revoked",
@@ -82,7 +83,7 @@ FILES = {
 }
 #: The maximum length of a secret and of the users file, in bytes.
 LIMIT, USERS_LIMIT = 4096, 1 << 20
-LIMITS = {"users": USERS_LIMIT, "registry": USERS_LIMIT, "history": USERS_LIMIT, "revoked": 64 << 20}
+LIMITS = {"cluster_accepted": USERS_LIMIT, "users": USERS_LIMIT, "registry": USERS_LIMIT, "history": USERS_LIMIT, "revoked": 64 << 20}
 #: The files that may contain characters outside ASCII.
 UNICODE = ("spark", "admin", "users")
 #: The secrets that site.yml never writes below a directory of spark_user.

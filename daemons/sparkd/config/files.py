@@ -24,6 +24,7 @@ ENV_TIMEOUT_S = 10.0
 UNREADABLE = "\ufffd"
 #: Maximum size of a configuration file in bytes.
 FILE_LIMIT = 1 << 20
+MIN_SECRET_BYTES = 16
 
 # A bash command that sources spark-env.sh ($1). It then prints the resource limits and the environment variables to stdout, separated
 # by zero bytes. The script's own output goes to stderr. PS4 gives the output of `set -x` the same prefix as bash's errors.
@@ -293,6 +294,7 @@ def private(path: Path) -> bytes:
 def secret(path: Path) -> bytes:
     """Return a secret file's bytes without surrounding whitespace. Raises FileProblem if its mode is unsafe or it is too short."""
     data = private(path)
-    if len(data) < 16:
-        raise FileProblem(f"{path} contains {len(data)} bytes, but a secret needs at least 16; generate one with: openssl rand -base64 32")
+    if len(data) < MIN_SECRET_BYTES:
+        fix = "generate one with: openssl rand -base64 32"
+        raise FileProblem(f"{path} contains {len(data)} bytes, but a secret needs at least {MIN_SECRET_BYTES}; {fix}")
     return data

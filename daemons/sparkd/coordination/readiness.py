@@ -7,5 +7,7 @@ from collections.abc import Mapping
 
 def has_joined(election: Mapping[str, object]) -> bool:
     """Return whether a master takes part in the election. `election` is the result of Engine.describe()."""
+    if election.get("withdrawn"):
+        return False
     # A master connects to ZooKeeper before it creates its latch.
     return election.get("connected") is True and (election.get("engine") != "ZOOKEEPER" or bool(election.get("latch")))

@@ -1,6 +1,6 @@
-"""Signing keys that a rotation has replaced, and the time until which each stays valid. No I/O.
+"""Signing keys and cluster secrets that a rotation has replaced, and the time until which each stays valid. No I/O.
 
-site.yml installs a history of the keys on each master. The leader stores each retired key as a Revocation, which reaches the masters that
+site.yml installs a history of each on the masters. The leader stores each retired key as a Revocation, which reaches the masters that
 missed the rotation. Release 0.5.0 keeps such a record without enforcing it, so the record uses only the fields of that release.
 """
 
@@ -21,7 +21,7 @@ KIND = "key"
 class SigningKey:
     """A key's fingerprint and version. A key that was installed later has a higher version.
 
-    end_s: the Unix time at which a retired key's overlap ends, or None for the current key.
+    end_s: the Unix time at which a retired key's overlap ends, or None for a key that is not retired.
     """
 
     id: str

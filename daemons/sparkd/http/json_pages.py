@@ -17,6 +17,7 @@ from typing import Any
 from aiohttp import web
 
 from ..core.cluster import Cluster
+from ..core.cluster_secrets import REPORT_PATH
 from ..core.entities import Driver
 from ..core.explain import driver_summary, json_fields, resources_json, summary_fields
 from ..core.resources import free as unused
@@ -217,7 +218,7 @@ def _text(body: JsonBody) -> str:
 
 
 def add_master_pages(app: web.Application, daemon: MasterInterface) -> None:
-    """Add /json/, /json/clusterutilization, /json/lookup/drivers, and /json/FIELD for each field of /json/."""
+    """Add /json/, /json/clusterutilization, /json/lookup/drivers, the rotation report, and /json/FIELD for each field of /json/."""
     pacer = pacer_of(app)
     shared: dict[Reader, StoredState] = {read: StoredState(daemon, pacer, read) for read in (_read_full, _read_summary)}
 
@@ -262,6 +263,10 @@ def add_master_pages(app: web.Application, daemon: MasterInterface) -> None:
         body: dict[str, Any] = {"drivers": [driver_summary(driver) for driver in drivers], "status": str(daemon.status())}
         return json_response(body)
 
+    def rotation(_: web.Request) -> web.Response:
+        return json_response(daemon.rotation_report())
+
+    app.router.add_get(REPORT_PATH, stored(daemon, rotation))
     for path in ("/json", "/json/"):
         app.router.add_get(path, state)
     for path in ("/json/clusterutilization", "/json/clusterutilization/"):

@@ -18,17 +18,20 @@ from ..spark_peers.auth_secret import replace_strings
 
 
 def without_copied_secrets(
-    description: DriverDescription, workers: Iterable[Worker], cluster_secret: bytes
+    description: DriverDescription, workers: Iterable[Worker], *cluster_secrets: bytes
 ) -> tuple[DriverDescription, str]:
-    """Return a driver without the secrets that all workers supply, and a warning if only some workers supply one of its secrets."""
+    """Return a driver without the secrets that all workers supply, and a warning if only some workers supply one of its secrets.
+
+    During a rotation, a worker's fingerprints may use any of the `cluster_secrets`.
+    """
     if not description.inherits_defaults:
         return description, ""
     candidates = [worker.info for worker in workers if _may_run(worker, description)]
     copies = {}
     warning = ""
     for key in _possible_copies(description, candidates):
-        submitted = fingerprint(key, description.properties[key], cluster_secret)
-        differing = [info.host for info in candidates if info.secret_fingerprints.get(key) != submitted]
+        submitted = {fingerprint(key, description.properties[key], secret) for secret in cluster_secrets}
+        differing = [info.host for info in candidates if info.secret_fingerprints.get(key) not in submitted]
         if not differing:
             copies[key] = description.properties[key]
         elif len(differing) < len(candidates):

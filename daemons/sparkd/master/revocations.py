@@ -3,8 +3,8 @@
 The state store carries revocations to the other masters and into backups. Each master also keeps them in a file, and a new leader writes
 those that the store lacks. A revocation therefore outlives the recovery mode NONE, a move of the store, and the restore of an older backup.
 
-When site.yml installs a backup's signing key, it first writes that backup's revocations next to the keys file. The history of
-the signing keys is in the same directory, and its retired keys are also revocations.
+When site.yml installs a backup's signing key, it first writes that backup's revocations next to the keys file. The retired
+entries in the histories of the signing key and of the cluster secret are also revocations.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from ..coordination import files
-from ..core import retired_keys, revocations
+from ..core import cluster_secrets, retired_keys, revocations
 from ..core.codec import decode, encode
 from ..core.retired_keys import SigningKey
 from ..core.revocations import Revocation
@@ -46,15 +46,20 @@ def _read(path: Path, kind: type[T]) -> list[T]:
 class KnownRevocations:
     """A master's revocations by record id (`known`), and their file."""
 
-    def __init__(self, state_dir: Path, keys_file: Path | None = None) -> None:
+    def __init__(self, state_dir: Path, keys_file: Path | None = None, secret_file: Path | None = None) -> None:
         self.known: dict[str, Revocation] = {}
+        self.history_changes = 0  #: The number of times that a history file was read.
         self._path = state_dir / FILE_NAME
         self._saving = asyncio.Lock()
         self._tasks = Tasks("revocations")
         self._installed = keys_file and keys_file.with_name(INSTALLED_NAME)
-        self._key_history_file = keys_file and keys_file.with_name(retired_keys.FILE_NAME)
+        self._histories: dict[Path, list[SigningKey]] = {}  # The last content of each history file.
+        if keys_file:
+            self._histories[keys_file.with_name(retired_keys.FILE_NAME)] = []
+        if secret_file:
+            self._histories[secret_file.with_name(cluster_secrets.HISTORY_NAME)] = []
         self._file_versions: dict[Path, tuple[int, int]] = {}
-        self._key_history: list[SigningKey] = []
+        self._key_history: list[SigningKey] = []  # The entries of all histories.
         self._key_expiry_s: dict[str, float] | None = None  # This cache is None after each change.
         revocations.merge(self.known, _read(self._path, Revocation), wall_ms())
 
@@ -66,7 +71,7 @@ class KnownRevocations:
         return self.known
 
     def key_expiry_s(self, key_id: str) -> float:
-        """Return the Unix time at which a signing key expires, which is infinite unless the key is retired."""
+        """Return the Unix time at which a signing key or a cluster secret expires, which is infinite unless the key is retired."""
         self._reload_key_history()
         if self._key_expiry_s is None:
             self._key_expiry_s = retired_keys.expiry_times(self.known.values(), self._key_history)
@@ -79,11 +84,19 @@ class KnownRevocations:
             return False
         return not any(installed.id == key_id and installed.end_s is not None for installed in self._key_history)
 
+    def key_version(self, key_id: str) -> int:
+        """Return a key's version in this master's histories, or 0 if they do not list the key."""
+        self._reload_key_history()
+        return next((key.version for key in self._key_history if key.id == key_id), 0)
+
     def _reload_key_history(self) -> None:
-        if self._key_history_file and self._has_changed(self._key_history_file):
-            self._key_history = _read(self._key_history_file, SigningKey)
-            self._key_expiry_s = None
-            self.add(retired_keys.as_revocations(self._key_history))
+        for path in self._histories:
+            if self._has_changed(path):
+                self._histories[path] = _read(path, SigningKey)
+                self._key_history = [key for history in self._histories.values() for key in history]
+                self._key_expiry_s = None
+                self.history_changes += 1
+                self.add(retired_keys.as_revocations(self._histories[path]))
 
     def _has_changed(self, path: Path) -> bool:
         """Return whether a file exists and has changed since the previous call."""

@@ -9,10 +9,10 @@ import asyncio
 import gc
 import json
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from ..coordination.api import Engine, Interrupted, Loaded, NotLeader, OutcomeUnknown, SetAside, StoreUnavailable
+from ..coordination.api import Engine, Interrupted, Loaded, NotLeader, OutcomeUnknown, SetAside, StoredRecord, StoreUnavailable
 from ..core.cluster import Cluster
 from ..core.effects import Effect, Outcome
 from ..core.recovery import PrefetchCache
@@ -62,11 +62,12 @@ class LeaderTerm:
         changed: Callable[[], None],
         before: LeaderTerm | None,
         foreseen: PrefetchCache,
+        objection: Callable[[Sequence[StoredRecord]], str],
     ) -> None:
         """Start loading the store as the new leader. `changed` is called whenever the status or the pipeline changes.
 
         `before` is this master's previous leader term, whose last transaction may still be in flight. `foreseen` holds the records that
-        this master prefetched as a standby.
+        this master prefetched as a standby. The term serves only if `objection` returns no reason against the loaded records.
         """
         self.epoch = epoch
         self.suspended = ""  # the reason for the suspension, or ""
@@ -76,6 +77,7 @@ class LeaderTerm:
         self.times = RecoveryTimes()
         self._engine, self._policy, self._figures = engine, policy, figures
         self._carry_out, self._stored, self._refusal, self._changed = carry_out, stored, refusal, changed
+        self._objection = objection
         self._foreseen: PrefetchCache | None = foreseen
         self._last: Pipeline | None = before._last if before is not None else None
         self._begun = boot_s()
@@ -167,6 +169,8 @@ class LeaderTerm:
             self._last = None
         begun = boot_s()
         loaded: Loaded = await self._engine.load()
+        if reason := self._objection(loaded.records):
+            raise StoreUnavailable(reason)
         if self.trouble:  # Probe with an empty transaction whether the store accepts writes again.
             await self._engine.commit((), f"{self._name()}-probe")
         read = boot_s()

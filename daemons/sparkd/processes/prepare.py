@@ -239,7 +239,8 @@ class Preparer:
     def _as_owner(self, place: launch.LaunchContext, run_as: RunAs, dirs: Sequence[str]) -> launch.LaunchContext:
         """Return a launch context with the owner's secret, account and scratch directories. Raises LaunchError."""
         settings = self.settings
-        secrets = (settings.cluster_secret.decode(errors="surrogateescape"), place.auth_secret)
+        cluster_secrets = (settings.cluster_secret, *settings.cluster_secrets.accepted)
+        secrets = (*(secret.decode(errors="surrogateescape") for secret in cluster_secrets), place.auth_secret)
         environment = for_account(inherited(place.base) | dict(place.environment), _account(run_as), secrets)
         own = ",".join(dirs) or place.local_dirs
         return dataclasses.replace(place, base={}, environment=environment, local_dirs=own, auth_secret=run_as.secret, as_owner=True)

@@ -81,6 +81,12 @@ def standby_not_ready(host: str, reason: str, recovery_mode: str, log_command: s
     return Problem("standby_not_ready", host, f"the standby on {host} cannot take over: {reason}", fix)
 
 
+def retired_secret(host: str) -> Problem:
+    """Describe a master that missed a rotation of the cluster secret."""
+    message = f"the master on {host} missed a rotation of the cluster secret, and cannot lead"
+    return Problem("standby_not_ready", host, message, "run ansible-playbook site.yml, which gives the host the current secret")
+
+
 def store_error(host: str, status: str, error: str) -> Problem:
     """Describe an elected master that cannot write."""
     message = f"the master on {host} is {status} and cannot write to the state store: {error}"

@@ -23,9 +23,12 @@ class SecretFingerprints:
         self._versions: list[tuple[int, int, int]] = []
         self.current: dict[str, str] = {}
 
-    def refresh(self) -> bool:
-        """Read the files again if they have changed. Return whether the fingerprints have changed."""
+    def refresh(self, cluster_secret: bytes | None = None) -> bool:
+        """Read the files again if they or the cluster secret have changed. Return whether the fingerprints have changed."""
         previous = self.current
+        if cluster_secret is not None and cluster_secret != self._cluster_secret:
+            self._cluster_secret = cluster_secret
+            self._versions = []
         try:
             versions = self._file_versions()
             if versions != self._versions:

@@ -13,7 +13,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import revoked_access
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import TITLES, parse_versions
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import ROTATING, TITLES, parse_versions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.values import token_key
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import codec, retired_keys, revocations
 
@@ -27,6 +27,8 @@ REMEDIES = {
     "spark": "replace the secret with ansible-playbook site.yml -e sparkd_rotate=spark, or set spark_auth_secret",
     "admin": "set spark_admin_password",
 }
+#: The file that lists the other valid values of a secret. That file is outdated whenever the secret is outdated.
+COMPANIONS = {"rest": "rest_keys", "cluster": "cluster_accepted"}
 
 
 def fingerprint(name: str, value: str) -> str:
@@ -131,7 +133,7 @@ class Deployed:
         # A master that release 0.5.0 has reinstalled has no history, although its secrets are current.
         if newest.recorded or self.unreachable:
             sources += [host for host, version in received.items() if version > newest.version]
-        if name == "rest" and self._is_retired(newest):
+        if name in ("rest", "cluster") and self._is_retired(newest):
             sources.append("the state store")
         if sources:
             problem = f"{TITLES[name]} on {newest.host} is outdated according to {sources[0]}, and no reachable master has the newer value"
@@ -167,24 +169,49 @@ class Deployed:
         outdated = self.outdated()
         known = []
         for host in sorted(self.secrets, key=lambda host: len(outdated[host])):
-            omitted = outdated[host] | ({"rest_keys"} if "rest" in outdated[host] else set())
+            omitted = outdated[host] | {COMPANIONS[name] for name in outdated[host] if name in COMPANIONS}
             known.append({name: value for name, value in self.secrets[host].items() if name not in omitted})
         return _with_shortest_overlaps(known)
 
-    def records(self, chosen: Secrets, now_ms: int) -> dict[str, str]:
-        """Return the texts of the history, of the versions file and of the masters' key history, for the secrets that a run installs."""
+    def version_of(self, name: str, value: str, now_ms: int) -> int:
+        """Return the version that a value has once it is the current one."""
+        value_id = fingerprint(name, value)
+        return self.compare(name).history_with(value_id, now_ms)[value_id]
+
+    def records(self, chosen: Secrets, now_ms: int, accepted: Sequence[str] = (), replaced: Sequence[str] = ()) -> dict[str, str]:
+        """Return the texts of the histories and of the versions file, for the secrets that a run installs.
+
+        `accepted` lists the cluster secrets that are valid during a rotation, with the newest last. `replaced` lists the cluster secrets
+        that the rotation replaces.
+        """
         ids = {name: fingerprint(name, chosen[name]) for name in TITLES if chosen.get(name)}
         history = {name: self.compare(name).history_with(value_id, now_ms) for name, value_id in ids.items()}
+        for value in replaced:  # An interrupted rotation may have recorded this secret only on a master that is now down.
+            history["cluster"].setdefault(fingerprint("cluster", value), 0)
         overlaps = {fingerprint("rest", key): end_s for key, end_s in (previous_keys(chosen) or {}).items()}
         keys = [
             retired_keys.SigningKey(key_id, version, None if key_id == ids["rest"] else overlaps.get(key_id, 0))
             for key_id, version in sorted(history["rest"].items())
         ]
+        versions = {name: history[name][value_id] for name, value_id in ids.items()}
+        cluster_keys = self._cluster_keys(history["cluster"], accepted or [chosen["cluster"]], now_ms)
         return {
             "history": json.dumps(history, sort_keys=True),
-            "versions": json.dumps({name: history[name][value_id] for name, value_id in ids.items()}),
+            "versions": json.dumps(versions | ({ROTATING: True} if accepted else {})),
             "rest_history": json.dumps([codec.encode(key) for key in keys]),
+            "cluster_history": json.dumps([codec.encode(key) for key in cluster_keys]),
         }
+
+    def _cluster_keys(self, history: Mapping[str, int], valid: Sequence[str], now_ms: int) -> list[retired_keys.SigningKey]:
+        """Return the masters' history of the cluster secret, in which all but the `valid` secrets are retired.
+
+        The newest secret is listed before it is sent. Otherwise the masters would reject a retired secret that is installed again.
+        """
+        versions = {**history, fingerprint("cluster", valid[-1]): self.version_of("cluster", valid[-1], now_ms)}
+        valid_ids = {fingerprint("cluster", value) for value in valid}
+        return [
+            retired_keys.SigningKey(key_id, version, None if key_id in valid_ids else 0) for key_id, version in sorted(versions.items())
+        ]
 
 
 def _groups(values: Sequence[HostValue]) -> str:

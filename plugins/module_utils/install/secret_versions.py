@@ -6,6 +6,8 @@ import json
 
 #: The file's path in spark_state_dir. All users can read it, because the status of an open cluster runs without sudo.
 VERSIONS_FILE = "secret-versions/versions.json"
+#: This key is true in the file while a rotation of the cluster secret is unfinished.
+ROTATING = "rotating"
 #: The secrets that have versions, and their names in messages.
 TITLES = {
     "cluster": "the cluster secret",
@@ -22,3 +24,11 @@ def parse_versions(text: str) -> dict[str, int]:
         return {name: int(version) for name, version in json.loads(text).items() if name in TITLES}
     except (ValueError, TypeError, AttributeError):
         return {}
+
+
+def is_rotating(text: str) -> bool:
+    """Return whether the file records an unfinished rotation of the cluster secret."""
+    try:
+        return json.loads(text).get(ROTATING) is True
+    except (ValueError, AttributeError):
+        return False

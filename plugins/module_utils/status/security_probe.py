@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import VERSIONS_FILE, parse_versions
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import VERSIONS_FILE, is_rotating, parse_versions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import LIMIT, open_file, text_or_empty
 
@@ -54,13 +54,22 @@ def unrotated(now_s: float, file: Path | None = None) -> list[str]:
         return []
 
 
-def secret_versions(state_dir: str) -> dict[str, int]:
-    """Return the version of each secret that this host last received."""
+def _read_versions(state_dir: str) -> str:
     try:
         with open_file(Path(state_dir, VERSIONS_FILE), root_only=True) as file:
-            return dict(parse_versions(file.read(LIMIT).decode(errors="replace")))
+            return str(file.read(LIMIT).decode(errors="replace"))
     except OSError:
-        return {}
+        return ""
+
+
+def secret_versions(state_dir: str) -> dict[str, int]:
+    """Return the version of each secret that this host last received."""
+    return dict(parse_versions(_read_versions(state_dir)))
+
+
+def rotation_unfinished(state_dir: str) -> bool:
+    """Return whether this host has not yet received the last step of a rotation of the cluster secret."""
+    return bool(is_rotating(_read_versions(state_dir)))
 
 
 def authorities() -> dict[str, str]:

@@ -5,10 +5,10 @@ _spark_master_stamp: "/run/{{ _spark_master_name }}/started-with"
 _spark_master_pid_file: "/run/{{ _spark_master_name }}/pid"
 # The master is restarted when one of these files changes. A running master rereads rest.keys (the REST token keys), but it also caches
 # accepted tokens. Only a restart makes it reject tokens that were signed with a removed key.
-# spark-env.sh contains a digest of Spark's secret.
+# spark-env.sh contains a digest of Spark's secret. A running master reloads the cluster secret.
 _spark_master_watched: >-
   {{ [_spark_master_unit_file, spark_conf_dir ~ '/spark-env.sh']
-     + ([sparkd_home ~ '/.artifact.sha256', cluster_master_secret, cluster_sparkd_zookeeper_secret, cluster_sparkd_rest_keys]
+     + ([sparkd_home ~ '/.artifact.sha256', cluster_sparkd_zookeeper_secret, cluster_sparkd_rest_keys]
         + [spark_conf_dir ~ '/.master-defaults']
         + ([cluster_web_ca, cluster_master_web_key] if cluster_option.cluster_secure else [])
         + ([cluster_zookeeper_ca, cluster_master_zookeeper_key] if cluster_zookeeper_tls_properties else [])

@@ -4,7 +4,7 @@ _spark_worker_unit_file: "/etc/systemd/system/{{ cluster_unit_worker }}"
 _spark_worker_stamp: "/run/{{ _spark_worker_name }}/started-with"
 _spark_worker_watched: >-
   {{ [_spark_worker_unit_file, spark_conf_dir ~ '/spark-env.sh', spark_home ~ '/RELEASE']
-     + ([sparkd_home ~ '/.artifact.sha256', cluster_sparkd_secret, spark_conf_dir ~ '/.worker-defaults']
+     + ([sparkd_home ~ '/.artifact.sha256', spark_conf_dir ~ '/.worker-defaults']
         if spark_daemons == 'sparkd' else [cluster_spark_java])
      + ([cluster_web_ca, cluster_host_web_key] if cluster_option.cluster_secure else []) }}
 

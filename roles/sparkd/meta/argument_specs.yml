@@ -52,3 +52,8 @@ argument_specs:
     description:
       - Reads the existing secrets, generates missing ones and writes them to the hosts of the play. Sets __sparkd_secrets.
     options: *options
+  rotate:
+    short_description: Complete a rotation of the cluster secret
+    description:
+      - Makes the running daemons send the secret that the entry point secrets has added, and then retires the old secret.
+    options: *options

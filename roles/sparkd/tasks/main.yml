@@ -1,5 +1,5 @@
 ---
-# This role has three more entry points: select_secrets.yml, secrets.yml, which the role `spark` runs, and prune.yml.
+# This role has four more entry points: select_secrets.yml, secrets.yml, which the role `spark` runs, rotate.yml and prune.yml.
 - name: Install sparkd
   tags: [sparkd_install]
   block:

@@ -101,6 +101,9 @@ class FakeMaster:
     def key_expiry_s(self, key_id):
         return float("inf")
 
+    def rotation_report(self):
+        return {}
+
     def missed_rotation(self):
         return False
 

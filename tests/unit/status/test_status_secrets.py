@@ -37,3 +37,19 @@ def test_hosts_with_different_cas_are_named():
     old, new = {"authorities": {"web": "1"}}, {"authorities": {"web": "2"}}
     assert report(a=new, b=new)["warnings"] == report()["warnings"]
     assert "the web CA differs between (a) and (b, c). Run ansible-playbook site.yml" in report(a=old, b=new, c=new)["warnings"]
+
+
+def test_a_master_with_a_retired_cluster_secret_needs_a_deployment():
+    withdrawn = {"secret_versions": {"cluster": 1}, "master": probes()["b"]["master"] | {"not_ready": "/readyz returned HTTP 503"}}
+    (problem,) = report(a={"secret_versions": {"cluster": 2}}, b=withdrawn)["problems"]
+    assert problem["message"] == "the master on b missed a rotation of the cluster secret, and cannot lead"
+    assert problem["fix"].startswith("run ansible-playbook site.yml")
+
+
+def test_an_unfinished_rotation_is_named(tmp_path):
+    (tmp_path / VERSIONS_FILE).parent.mkdir()
+    (tmp_path / VERSIONS_FILE).write_text(json.dumps({"cluster": 1, "rotating": True}))
+    (warning,) = set(report(b={"rotation_unfinished": security_probe.rotation_unfinished(str(tmp_path))})["warnings"]) - set(
+        report()["warnings"]
+    )
+    assert warning.startswith("a rotation of the cluster secret is unfinished on b")

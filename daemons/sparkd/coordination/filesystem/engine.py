@@ -79,6 +79,7 @@ class FilesystemEngine(LeasedEngine[Term]):
         self._saw_lock_held = False
         self._checked = False
         self._stale = False
+        self._withdrawn = False
         self._successor_file = self.path / "successor"
         self._successor_waits = False
         self._markers: set[str] = set()
@@ -170,6 +171,10 @@ class FilesystemEngine(LeasedEngine[Term]):
         """Record whether this master missed a key rotation."""
         self._stale = stale
 
+    def set_withdrawn(self, withdrawn: bool) -> None:
+        """Stop or resume competing for the lock."""
+        self._withdrawn = withdrawn
+
     def masters(self) -> tuple[MasterAddress, ...]:
         """Return the leader and this master. Other standbys are not known in this mode."""
         leader = (self._leader,) if self._leader is not None else ()
@@ -251,7 +256,7 @@ class FilesystemEngine(LeasedEngine[Term]):
             sent = self.clock()
             try:
                 if term is None:
-                    elected = await worker.run(self._try_elect)
+                    elected = None if self._withdrawn else await worker.run(self._try_elect)
                     if elected is not None and not self._stopped.is_set():
                         self._begin(Term(elected), sent, lease.length(SESSION_S))
                         self._led_by(self._me)
@@ -267,7 +272,7 @@ class FilesystemEngine(LeasedEngine[Term]):
                         self._lost_lock(term)
                     elif self._term is term:
                         self._extend_lease(sent, lease.length(SESSION_S))
-                        await self._yield_if_stale(worker)
+                        await self._yield_if_unfit(worker)
                 self._problem = ""
             except Misconfigured as error:
                 self._misconfigured(error)
@@ -286,14 +291,17 @@ class FilesystemEngine(LeasedEngine[Term]):
         found = await worker.run(partial(read_leader, self.path))
         leader = found[0] if found else None
         self._led_by(leader)
-        if leader is not None and leader.stale and not self._stale:
+        if leader is not None and leader.stale and not self._stale and not self._withdrawn:
             await worker.run(self._successor_file.touch)
 
-    async def _yield_if_stale(self, worker: files.IoThread) -> None:
-        """Release the lock for YIELD_S seconds if this leader is stale and a standby has requested the lock."""
-        if not self._successor_waits:
+    async def _yield_if_unfit(self, worker: files.IoThread) -> None:
+        """Release the lock for YIELD_S seconds if this leader has withdrawn, or is stale and a standby has requested the lock."""
+        if self._withdrawn:
+            self._depose("this master has withdrawn from the election")
+        elif self._successor_waits:
+            self._depose("this master missed a key rotation, and another master can lead")
+        else:
             return
-        self._depose("this master missed a key rotation, and another master can lead")
         self._led_by(None)
         await worker.run(partial(self._release, led=True))
         await wait_until_set(self._stopped, YIELD_S)

@@ -199,7 +199,7 @@ async def _download(upload: Upload, target: Path, settings: WorkerSettings, lead
             target.parent.mkdir(parents=True, exist_ok=True)
             tls = client_context(settings.web.tls.ca_file if settings.web.tls else None) if master.rest.startswith("https:") else None
             with contextlib.closing(Incoming(target, upload.sha256, upload.size, durable=False)) as incoming:
-                transfer.download(master.rest, tls, settings.cluster_secret, upload.sha256, incoming, stop.is_set)
+                transfer.download(master.rest, tls, settings.cluster_secrets.sent, upload.sha256, incoming, stop.is_set)
 
     failed_s = 0.0
     while True:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import TITLES
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import health
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
     abbreviate,
@@ -34,7 +35,7 @@ def check_security(view: ClusterView, findings: Findings) -> None:
 
 
 def check_outdated_secrets(view: ClusterView, findings: Findings) -> None:
-    """Warn about the hosts that missed a change of a secret."""
+    """Warn about the hosts that missed a change of a secret, and about an unfinished rotation."""
     if view.cluster.daemons != "sparkd":
         return
     for name, title in TITLES.items():
@@ -45,6 +46,18 @@ def check_outdated_secrets(view: ClusterView, findings: Findings) -> None:
             findings.warnings.append(f"{abbreviate(outdated)} missed a change of {title}. Run ansible-playbook site.yml")
         if name == "rest":
             findings.problems = [_explain_rejected_probe(one) if one.host in outdated else one for one in findings.problems]
+        if name == "cluster":
+            findings.problems = [_explain_withdrawn_master(one) if one.host in outdated else one for one in findings.problems]
+    if rotating := [name for name, probe in view.probes.items() if probe.get("rotation_unfinished")]:
+        findings.warnings.append(
+            f"a rotation of the cluster secret is unfinished on {abbreviate(rotating)}, so the old secret may still be valid. "
+            "Run ansible-playbook site.yml"
+        )
+
+
+def _explain_withdrawn_master(problem: Problem) -> Problem:
+    """Name the cause if a master with an outdated cluster secret is outside the election."""
+    return health.retired_secret(problem.host) if problem.code == "standby_not_ready" else problem
 
 
 def _explain_rejected_probe(problem: Problem) -> Problem:

@@ -53,6 +53,13 @@ def test_a_secret_is_removed_only_if_all_suitable_workers_supply_it(kind, worker
     assert "leaked" not in warning
 
 
+def test_workers_may_use_different_cluster_secrets_during_a_rotation():
+    rotated = Worker(WorkerInfo("r", "host", 1, 1, 1, features=(DEFAULTS,), secret_fingerprints=fingerprints(DEFAULT, (), b"new secret")))
+    description = with_cluster_defaults(DriverDescription("python", properties=DEFAULT), {})
+    stored, warning = without_copied_secrets(description, [worker(DEFAULT), rotated], CLUSTER_SECRET, b"new secret")
+    assert (KEY in stored.properties, warning) == (False, "")
+
+
 def test_a_password_that_the_worker_replaces_causes_no_warning():
     defaults = {"spark.ssl.ui.keyPassword": "changeit"}
     _, warning = store(DriverDescription("python", properties=defaults), worker(defaults), worker({}))
