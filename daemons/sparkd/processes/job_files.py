@@ -54,10 +54,36 @@ def state_of(found: os.stat_result) -> list[int]:
     return [] if stat.S_ISDIR(found.st_mode) else [found.st_size, found.st_mtime_ns]
 
 
+def changed_after(found: os.stat_result, recorded_ns: int) -> bool:
+    """Return whether a file has changed after a time.
+
+    `mv` and `cp -p` can replace a file without changing its size and modification time, but no program can restore the change time.
+    """
+    return found.st_ctime_ns > recorded_ns
+
+
+def _statuses(directory: Path, root: Path) -> Iterator[tuple[str, os.stat_result]]:
+    for path, found in _walk(root, lambda each: each.name == "__pycache__" or (each.parent == directory and _WORKERS.fullmatch(each.name))):
+        yield str(path.relative_to(root)), found
+
+
 def states(directory: Path, root: Path) -> Iterator[tuple[str, list[int]]]:
     """Yield each name below `root` with its state."""
-    for path, found in _walk(root, lambda each: each.name == "__pycache__" or (each.parent == directory and _WORKERS.fullmatch(each.name))):
-        yield str(path.relative_to(root)), state_of(found)
+    for name, found in _statuses(directory, root):
+        yield name, state_of(found)
+
+
+def unchanged_files(directory: Path) -> set[str]:
+    """Return the names of the staged files that the driver has not changed. Raises OSError."""
+    root, staged = read_staged(directory)
+    if not any(staged.values()):
+        return set()
+    staged_ns = (directory / STAGED).stat().st_mtime_ns
+    unchanged = set()
+    for name, found in _statuses(directory, root):
+        if staged.get(name) and state_of(found) == staged[name] and not changed_after(found, staged_ns):
+            unchanged.add(name)
+    return unchanged
 
 
 def record_staged(directory: Path, root: Path) -> None:
@@ -89,11 +115,11 @@ def _condensed(paths: set[Path]) -> Iterator[str]:
 def all_changes(directory: Path) -> tuple[list[str], list[str]]:
     """Return the new paths, and the changed or deleted files. Spark's part files count as their whole data set. Raises OSError."""
     root, before = read_staged(directory)
-    new, changed = set(), {name for name, state in before.items() if state}
+    unchanged = unchanged_files(directory)
+    new = set()
+    changed = {name for name, state in before.items() if state and name not in unchanged and not name.endswith(INCOMPLETE)}
     for name, state in states(directory, root):
-        if state == before.get(name):
-            changed.discard(name)
-        elif state and not name.endswith(INCOMPLETE) and ((part := _PART.fullmatch(name)) or name not in before):
+        if state and name not in unchanged and not name.endswith(INCOMPLETE) and ((part := _PART.fullmatch(name)) or name not in before):
             new.add(Path(part[1] if part else name))
     return list(_condensed(new)), sorted(name for name in changed if new.isdisjoint(Path(name).parents))
 

@@ -2,7 +2,8 @@
 
 This code runs under the job's account, because the job controls these records:
   job_files.STAGED  The files with which a driver started.
-  FETCHED           "SIZE MTIME_MS PATH" for each downloaded file. launching/jvm/FetchedFiles.java writes an executor's record.
+  FETCHED           "SIZE MTIME_MS CTIME_MS PATH" for each downloaded file. launching/jvm/FetchedFiles.java writes an executor's record.
+                    Releases up to 0.6.0 omit CTIME_MS.
   FETCHING          The paths that a starting executor downloads. The executor deletes this record before its first task.
   SCRATCH           The scratch directories that only one executor uses.
 Each entry of FETCHED, FETCHING and SCRATCH ends with a zero byte. An interrupted deletion can be repeated.
@@ -40,7 +41,8 @@ def record_fetched(directory: Path, paths: Iterable[Path]) -> None:
     """Record files that were downloaded into a driver's directory. Raises OSError."""
     for path in paths:
         with (directory / FETCHED).open("ab") as record:
-            record.write(os.fsencode(_fetched_entry(directory, path, path.lstat())) + b"\0")
+            entry, _ = _fetched_entries(directory, path, path.lstat())
+            record.write(os.fsencode(entry) + b"\0")
 
 
 def remove(kind: str, directory: str, *paths: str) -> None:
@@ -79,11 +81,7 @@ def _remove_staged(directory: Path, outputs: Collection[str]) -> None:
     if not trees.is_directory(root):
         return
     staged_ns = (directory / job_files.STAGED).stat().st_mtime_ns
-    unchanged = _unchanged_fetched(directory)
-    for name, state in job_files.states(directory, root):
-        # `mv` and `cp -p` can replace a file without changing its size and modification time, but they advance its change time.
-        if state and state == staged.get(name) and (root / name).lstat().st_ctime_ns <= staged_ns:
-            unchanged.add(root / name)
+    unchanged = _unchanged_fetched(directory) | {root / name for name in job_files.unchanged_files(directory)}
     new, changed = job_files.all_changes(directory)
     # A restart downloads the program again, which is not a change by the program.
     changed = [name for name in changed if root / name not in unchanged]
@@ -171,7 +169,7 @@ def _unchanged_project(working: Path, links: Collection[Path]) -> set[Path]:
     """
     linked_ns = min((link.lstat().st_mtime_ns for link in links), default=0)
     entries = trees.entries(working / PROJECT)
-    return {path for path, found in entries if stat.S_ISREG(found.st_mode) and found.st_ctime_ns <= linked_ns}
+    return {path for path, found in entries if stat.S_ISREG(found.st_mode) and not job_files.changed_after(found, linked_ns)}
 
 
 def _remove_executor_scratch(working: Path, application_scratch: Collection[str]) -> None:
@@ -187,12 +185,22 @@ def _unchanged_fetched(directory: Path) -> set[Path]:
     recorded = set(_read_record(directory / FETCHED))
     if not recorded:
         return set()
-    files = ((path, found) for path, found in trees.entries(directory) if not stat.S_ISDIR(found.st_mode))
-    return {path for path, found in files if _fetched_entry(directory, path, found) in recorded}
+    recorded_ns = (directory / FETCHED).lstat().st_mtime_ns
+    unchanged = set()
+    for path, found in trees.entries(directory):
+        if stat.S_ISDIR(found.st_mode) or job_files.changed_after(found, recorded_ns):
+            continue
+        # The record's time advances with each download, so only an entry's own change time reveals a change between two downloads.
+        if not recorded.isdisjoint(_fetched_entries(directory, path, found)):
+            unchanged.add(path)
+    return unchanged
 
 
-def _fetched_entry(directory: Path, path: Path, found: os.stat_result) -> str:
-    return f"{found.st_size} {found.st_mtime_ns // 1_000_000} ./{path.relative_to(directory)}"
+def _fetched_entries(directory: Path, path: Path, found: os.stat_result) -> tuple[str, str]:
+    """Return a file's entry in FETCHED, and its entry in the format of release 0.6.0."""
+    state = f"{found.st_size} {found.st_mtime_ns // 1_000_000}"
+    name = f"./{path.relative_to(directory)}"
+    return f"{state} {found.st_ctime_ns // 1_000_000} {name}", f"{state} {name}"
 
 
 def _read_record(path: Path) -> list[str]:

@@ -2,6 +2,7 @@
 
 That worker's shuffle service is read-only, so Spark cannot delete these files while their application runs. The worker cannot determine
 whether a shuffle is still referenced, but Spark computes a missing shuffle again. Cached blocks stay, because they can be the only copy.
+Applications need spark.files.fetchFailure.unRegisterOutputOnHost, so that one failed fetch reveals all deletions on this host.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ from ..core.values import Now
 
 
 def boot_s() -> float:
-    """Return CLOCK_BOOTTIME in seconds. This clock keeps running while the machine is suspended, and it cannot be set."""
+    """Return CLOCK_BOOTTIME in seconds. This clock cannot be set, and includes the time in which the kernel was suspended."""
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 

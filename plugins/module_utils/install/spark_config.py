@@ -312,7 +312,11 @@ def unit_options(variables: Variables, daemon: str) -> dict[str, Any]:
 def shuffle_service_properties(variables: Variables, separate_users: bool) -> dict[str, Any]:
     """Return the properties with which applications use the shuffle service."""
     properties = {"spark.shuffle.service.enabled": True, "spark.shuffle.service.port": variables["spark_shuffle_port"]}
-    if not separate_users:  # With separate users, the service is read-only.
+    if separate_users:
+        # The service is read-only, so the worker deletes the shuffle files of several released executors from a low disk. By default, each
+        # stage attempt would discover the loss of only one executor's files, and Spark aborts a stage after four attempts.
+        properties["spark.files.fetchFailure.unRegisterOutputOnHost"] = True
+    else:
         # By default, Spark 3.5 keeps a released executor's unreferenced shuffle files until the application finishes.
         properties["spark.shuffle.service.removeShuffle"] = True
     return properties

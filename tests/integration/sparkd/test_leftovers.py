@@ -161,7 +161,10 @@ def test_an_executor_that_is_killed_while_fetching_leaves_no_downloads(cluster, 
         with silent.accept()[0]:
             until(lambda: any(leftovers.PROJECT in path.read_text() for path in work.glob(f"app-*/0/job/{leftovers.FETCHING}")), MARGIN_S)
             assert any(work.glob("app-*/0/job/env/lib/large"))
-            assert [path.name for path in kill_and_await_cleanup(cluster).iterdir()] == [leftovers.FETCHING]
+            caches = live_files.find(scratch_dir(cluster.directory / "worker-1"), "executor-*/spark-*/*_cache")
+            assert caches
+            assert {path.name for path in kill_and_await_cleanup(cluster).iterdir()} == {leftovers.FETCHING, leftovers.SCRATCH}
+            assert not any(path.exists() for path in caches)
 
 
 @pytest.mark.interop

@@ -5,26 +5,18 @@ from __future__ import annotations
 import asyncio
 import fcntl
 import os
-import re
 import signal
-import socket
 import struct
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from polling import until
-from pyspark_apps import JAVA
+from per_application_shuffle import shuffle_service
 from spark_programs import LINES, MARGIN_S, home_of
 
-from sparkd.localcluster.spec import free_ports
 from sparkd.rpc.spark import frames, handshake
-from sparkd.rpc.spark.auth_settings import cipher_properties
 from sparkd.settings import SparkAuth
 
-SOURCE = Path(__file__).resolve().parents[3] / "roles/spark_shuffle/files/PerAppShuffle.java"
-UNIT = SOURCE.parents[3] / "templates/systemd/spark-shuffle.service.j2"
 OPEN_BLOCKS, REGISTER_EXECUTOR = 0, 2  # BlockTransferMessage.Type
 CHUNK_REQUEST, CHUNK = 0, 1  # Message.Type
 FILES = {"shuffle_0_0_0.index": struct.pack(">3q", 0, 2, 5), "shuffle_0_0_0.data": b"abcde", "rdd_1_2": b"cached"}
@@ -37,28 +29,13 @@ class RejectedError(Exception):
 @pytest.fixture(scope="module", params=LINES)
 def service(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[int, Path]]:
     """Yield the port and the directory of a service that knows the applications `alice` and `bob`, and that can read all files."""
-    root, home, (port,) = tmp_path_factory.mktemp("shuffle").resolve(), home_of(request.param), free_ports(1)
+    root = tmp_path_factory.mktemp("shuffle").resolve()
     (root / "secrets").mkdir()
     for app in ("alice", "bob"):
         (root / "secrets" / app).write_text(f"secret of {app}\n{root / app}")
         blocks(root / app / "blocks")
-    properties = cipher_properties(SparkAuth("", "ctr")) | {"spark.shuffle.service.port": port, "spark.local.dir": root}
-    options = " ".join((JAVA, f"-Djava.io.tmpdir={root}", *(f"-D{key}={value}" for key, value in properties.items())))
-    environment = {**os.environ, "SPARK_HOME": str(home), "SPARK_CONF_DIR": str(root), "JAVA_TOOL_OPTIONS": options}
-    environment |= dict(re.findall(r"(?m)^Environment=(JDK_JAVA_OPTIONS)=(.*)", UNIT.read_text()))
-    command = [home / "bin/spark-class", "org.codehaus.janino.SimpleCompiler", SOURCE, "PerAppShuffle", root / "secrets"]
-
-    def listens() -> bool:
-        assert process.poll() is None, (root / "log").read_text()
-        with socket.socket() as probe:
-            return not probe.connect_ex(("127.0.0.1", port))
-
-    with (root / "log").open("wb") as log, subprocess.Popen(command, env=environment, stdout=log, stderr=log) as process:
-        try:
-            until(listens, MARGIN_S, (root / "log").read_text)
-            yield port, root
-        finally:
-            process.kill()
+    with shuffle_service(home_of(request.param), root) as port:
+        yield port, root
 
 
 def blocks(directory: Path) -> Path:

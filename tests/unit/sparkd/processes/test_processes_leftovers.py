@@ -160,6 +160,48 @@ def test_an_executor_keeps_the_files_of_its_tasks(tmp_path):
         assert files(tmp_path) == set(written)
 
 
+def rewrite_invisibly(path):
+    """Change a file's content, but keep its size and modification time."""
+    before = path.stat()
+
+    def rewrite():
+        path.write_text(path.read_text().upper())
+        os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+        return path.stat().st_ctime_ns > started_ns + 1_000_000
+
+    started_ns = time.time_ns()
+    until(rewrite)
+
+
+def test_an_executor_keeps_a_fetched_file_that_a_task_rewrote_before_a_later_download(tmp_path):
+    tree(tmp_path, {"rewritten": "fetched", "unchanged": "fetched"})
+    leftovers.record_fetched(tmp_path, [tmp_path / "rewritten", tmp_path / "unchanged"])
+    rewrite_invisibly(tmp_path / "rewritten")
+    tree(tmp_path, {"later": "fetched"})
+    leftovers.record_fetched(tmp_path, [tmp_path / "later"])
+    leftovers.remove("executor", str(tmp_path))
+    assert files(tmp_path) == {"rewritten"}
+
+
+def test_an_executor_of_release_0_6_0_loses_only_its_unchanged_downloads(tmp_path):
+    tree(tmp_path, {"rewritten": "fetched", "unchanged": "fetched"})
+    entries = [f"7 {path.stat().st_mtime_ns // 1_000_000} ./{path.name}\0" for path in tmp_path.iterdir()]
+    (tmp_path / leftovers.FETCHED).write_text("".join(entries))
+    rewrite_invisibly(tmp_path / "rewritten")
+    leftovers.remove("executor", str(tmp_path))
+    assert files(tmp_path) == {"rewritten"}
+
+
+def test_a_staged_file_that_a_driver_rewrote_is_listed_as_changed(tmp_path):
+    job = tree(tmp_path / "job", {"a/rewritten": "staged", "b/unchanged": "staged"})
+    job_files.record_staged(tmp_path, job)
+    rewrite_invisibly(job / "a/rewritten")
+    assert job_files.all_changes(tmp_path) == ([], ["a/rewritten"])
+    leftovers.remove("driver", str(tmp_path))
+    assert job_files.all_changes(tmp_path) == ([], ["a/rewritten"])
+    assert files(job) == {"a/rewritten"}
+
+
 def test_an_executor_of_an_earlier_release_loses_its_unchanged_project(tmp_path):
     tree(tmp_path, {"__project__/data/input": "", "__packages__/a.py": "", "unknown.jar": ""})
     link, new = tmp_path / "data", tmp_path / "__project__/new"

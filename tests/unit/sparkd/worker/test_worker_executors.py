@@ -59,6 +59,24 @@ async def test_executor_lifecycle_and_scratch_removal_when_the_application_finis
     await master.stop()
 
 
+async def test_a_running_application_keeps_its_scratch_when_its_last_executor_exits(tmp_path: Path) -> None:
+    master = await Master().start()
+    async with working(with_spark(tmp_path, master.port)) as worker:
+        await master.registered()
+        launch(master, spark_homes.application("4.0"))
+        await master.report("RUNNING", REF)
+        (scratch,) = (tmp_path / "work/app-1").glob("executor-*")
+        shuffle_file = scratch / "shuffle_0_0_0.data"
+        shuffle_file.touch()
+        master.end(REF)
+        await master.report("KILLED", REF)
+        await until(lambda: REF in worker._pool.finished and not worker._pool._cleaning, "the executor's cleanup")
+        assert shuffle_file.exists()
+        master.send(wire.ForgetApplication(master.epoch, "app-1"))
+        await until(lambda: not scratch.exists(), "scratch directory removed")
+    await master.stop()
+
+
 async def test_executors_use_separate_log_limits(tmp_path: Path) -> None:
     master = await Master().start()
     given = with_spark(tmp_path, master.port, executor_logs=LogLimits(90_000, 7, 3600))

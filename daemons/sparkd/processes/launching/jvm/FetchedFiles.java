@@ -3,12 +3,11 @@ package sparkd;
 import java.io.File;
 import java.io.FileOutputStream;
 import java.io.IOException;
-import java.lang.reflect.Field;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
-import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
@@ -25,7 +24,6 @@ import org.apache.spark.api.plugin.PluginContext;
 import org.apache.spark.api.plugin.SparkPlugin;
 import org.apache.spark.executor.CoarseGrainedExecutorBackend;
 import org.apache.spark.executor.Executor;
-import org.apache.spark.storage.BlockManager;
 import org.apache.spark.util.Utils$;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -42,13 +40,16 @@ public class FetchedFiles implements SparkPlugin, ExecutorPlugin {
     private static final String SCRATCH = ".sparkd-scratch";
     /** The worker deletes this directory without a record. */
     private static final String PACKAGES = "__packages__";
+    private static final String ATTRIBUTES = "unix:isDirectory,size,lastModifiedTime,ctime";
     private static final Logger LOG = LoggerFactory.getLogger(FetchedFiles.class);
     private final Set<File> recorded = new HashSet<>();
     private static boolean failureLogged;
     private static boolean initialized;
+    private static boolean scratchRecorded;
 
     /** Records the names that the worker deletes completely if the executor terminates before init, and therefore before any task. */
     static synchronized void recordInitialNames(SparkConf conf) throws IOException {
+        recordScratch();
         // If the application has replaced the list of plugins, init does not run and the record would stay while tasks write files.
         if (!initialized && conf.get("spark.plugins.defaultList", "").contains(FetchedFiles.class.getName())) {
             for (File file : initialFiles(conf)) {
@@ -78,7 +79,7 @@ public class FetchedFiles implements SparkPlugin, ExecutorPlugin {
         try {
             record(selectNew(initialFiles(context.conf())));
             recordScratch();
-        } catch (IOException | ReflectiveOperationException | RuntimeException | LinkageError error) {
+        } catch (IOException | RuntimeException | LinkageError error) {
             logOnce(error);
         } finally {
             deleteInitialNames();
@@ -99,9 +100,8 @@ public class FetchedFiles implements SparkPlugin, ExecutorPlugin {
             List<File> added = selectNew(files);
             if (!added.isEmpty()) {
                 record(added);
-                recordScratch();
             }
-        } catch (IOException | ReflectiveOperationException | RuntimeException | LinkageError error) {
+        } catch (IOException | RuntimeException | LinkageError error) {
             logOnce(error);
         }
     }
@@ -144,32 +144,31 @@ public class FetchedFiles implements SparkPlugin, ExecutorPlugin {
     }
 
     private static void describe(File file, StringBuilder entries) throws IOException {
-        BasicFileAttributes state = Files.readAttributes(file.toPath(), BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
-        if (state.isDirectory()) {
+        Map<String, Object> state = Files.readAttributes(file.toPath(), ATTRIBUTES, LinkOption.NOFOLLOW_LINKS);
+        if ((Boolean) state.get("isDirectory")) {
             for (File child : file.listFiles()) {
                 describe(child, entries);
             }
         } else {
-            entries.append(state.size() + " " + state.lastModifiedTime().toMillis() + " " + file + "\0");
+            long modifiedMs = ((FileTime) state.get("lastModifiedTime")).toMillis();
+            long changedMs = ((FileTime) state.get("ctime")).toMillis();
+            entries.append(state.get("size") + " " + modifiedMs + " " + changedMs + " " + file + "\0");
         }
     }
 
     /** Records the directories that Spark's shutdown hooks delete, because these hooks do not run after SIGKILL. */
-    private void recordScratch() throws IOException, ReflectiveOperationException {
-        List<String> directories = new ArrayList<>();
-        BlockManager blocks = SparkEnv.get().blockManager();
-        if (!blocks.externalShuffleServiceEnabled()) {
-            directories.addAll(Arrays.asList(blocks.getLocalDiskDirs()));
+    private static synchronized void recordScratch() throws IOException {
+        if (scratchRecorded) {
+            return;
         }
-        // Each JVM has its own fetch cache. The field is empty until the first download.
-        Field fetchCache = Utils$.class.getDeclaredField("cachedLocalDir");
-        fetchCache.setAccessible(true);
-        directories.add((String) fetchCache.get(Utils$.MODULE$));
-        for (String directory : directories) {
-            if (!directory.isEmpty() && recorded.add(new File(directory))) {
-                append(SCRATCH, directory + "\0");
-            }
+        SparkEnv env = SparkEnv.get();
+        // Each JVM has its own root directories, which contain its fetch cache.
+        List<String> directories = new ArrayList<>(Arrays.asList(Utils$.MODULE$.getOrCreateLocalRootDirs(env.conf())));
+        if (!env.blockManager().externalShuffleServiceEnabled()) {
+            directories.addAll(Arrays.asList(env.blockManager().getLocalDiskDirs()));
         }
+        append(SCRATCH, String.join("\0", directories) + "\0");
+        scratchRecorded = true;
     }
 
     private static void append(String name, String text) throws IOException {

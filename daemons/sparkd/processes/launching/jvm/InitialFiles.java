@@ -5,7 +5,7 @@ import org.apache.spark.SparkEnv;
 import org.apache.spark.metrics.source.Source;
 
 /**
- * Lets FetchedFiles record the names of an application's initial files, because an executor can be killed while it fetches them.
+ * Lets FetchedFiles record the initial files and the fetch cache early, because an executor can be killed while it fetches those files.
  *
  * Spark loads plugins only after that fetch, but it loads metrics sources before. This source has no metrics.
  */
