@@ -269,8 +269,12 @@ versions: tools-check-java ## Test extra Python and Spark versions, and job prog
 drills-recommended: tools-check ## Run the drills that lose a host, a daemon or ZooKeeper on a new lab with the example inventory (needs root)
 	@$(stage) "Recommended drills-" pytest -v -s tests/lab/faults/test_recommended_drills.py
 
+.PHONY: running-work
+running-work: tools-check ## Rotate secrets, restart and restore a new lab with the example inventory while jobs run (needs root)
+	@$(stage) "Running work-" pytest -v -s -x $(slowest) tests/lab/faults/test_running_work.py
+
 .PHONY: faults
-faults: tools-check ## Run five drills of drills-recommended, and then dead-host on the same lab (needs root)
+faults: tools-check ## Run five drills of drills-recommended, one rotation of running-work, and dead-host on the same lab (needs root)
 	@$(stage) "Faults-" pytest -v -s $(slowest) -m "not slow" tests/lab/faults
 
 .PHONY: example-upgrade
