@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from secrets import token_urlsafe
 from typing import Any
 
+from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import LENGTH_BYTES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import secret_rotation
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_history import Deployed, Secrets, fingerprint
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.cluster_secrets import SEPARATOR
@@ -44,14 +46,17 @@ def with_secret_history(
         return secrets | hosts.records({**chosen, **secrets}, now_ms, step.accepted, replaced)
 
     current_id = hosts.compare("cluster").newest
-    if not gradual or not current_id:
+    if not current_id:  # The cluster is new, or its daemons have no common secret with which they could continue.
         return {**chosen, **values_of(secret_rotation.Step(chosen["cluster"]))}
     is_requested = bool(given) or fingerprint("cluster", chosen["cluster"]) != current_id
-    first, *later = secret_rotation.plan(hosts.current(), chosen["cluster"] if is_requested else "")
+    substitute = token_urlsafe(LENGTH_BYTES) if hosts.has_begun_rotation() else ""
+    first, *later = secret_rotation.plan(hosts.current(), chosen["cluster"] if is_requested else "", substitute)
     if not later:
         return {**chosen, **values_of(first)}
     send, retire = later
     replaced = send.accepted[:-1]
+    if not gradual:
+        return {**chosen, **values_of(retire, replaced)}
     rotation = {
         "version": hosts.version_of("cluster", retire.sent, now_ms),
         "send": values_of(send, replaced),

@@ -41,5 +41,6 @@ class ClusterSecretFiles:
         entries = [entry.strip() for entry in files.private(self._accepted_file).split(SEPARATOR.encode())]
         secrets = list(dict.fromkeys(filter(None, entries)))
         if any(len(secret) < files.MIN_SECRET_BYTES for secret in secrets):
-            raise files.FileProblem(f"{self._accepted_file} contains a secret that is shorter than {files.MIN_SECRET_BYTES} bytes")
+            fix = "generate one with: openssl rand -base64 32"
+            raise files.FileProblem(f"{self._accepted_file} contains a secret of fewer than {files.MIN_SECRET_BYTES} bytes; {fix}")
         return secrets

@@ -33,14 +33,17 @@ def fingerprint(key: str, value: str, cluster_secret: bytes) -> str:
     return hmac.digest(cluster_secret, message, "sha256")[:_FINGERPRINT_BYTES].hex()
 
 
-def fingerprints(host_file: Mapping[str, str], portable: Collection[str], cluster_secret: bytes) -> dict[str, str]:
-    """Return the fingerprint of each secret that a driver inherits from a worker's spark-defaults.conf."""
+def fingerprints(host_file: Mapping[str, str], portable: Collection[str], *cluster_secrets: bytes) -> dict[str, str]:
+    """Return the fingerprint of each secret that a driver inherits from a worker's spark-defaults.conf.
+
+    During a rotation, the leader may have only one of the `cluster_secrets`. Each value then lists all fingerprints, separated by spaces.
+    """
     pattern = host_file.get(REDACTION_KEY, "")
-    return {
-        key: fingerprint(key, value, cluster_secret)
-        for key, value in host_only_defaults(host_file, portable).items()
-        if is_private(key, value, pattern) and not _may_affect_scheduling(key, value)
-    }
+    result = {}
+    for key, value in host_only_defaults(host_file, portable).items():
+        if is_private(key, value, pattern) and not _may_affect_scheduling(key, value):
+            result[key] = " ".join(fingerprint(key, value, secret) for secret in cluster_secrets)
+    return result
 
 
 def _may_affect_scheduling(key: str, value: str) -> bool:

@@ -31,7 +31,7 @@ def without_copied_secrets(
     warning = ""
     for key in _possible_copies(description, candidates):
         submitted = {fingerprint(key, description.properties[key], secret) for secret in cluster_secrets}
-        differing = [info.host for info in candidates if info.secret_fingerprints.get(key) not in submitted]
+        differing = [info.host for info in candidates if submitted.isdisjoint(info.secret_fingerprints.get(key, "").split())]
         if not differing:
             copies[key] = description.properties[key]
         elif len(differing) < len(candidates):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from pathlib import Path
 
 from ..config.files import FileProblem
@@ -19,15 +19,15 @@ class SecretFingerprints:
 
     def __init__(self, directories: Collection[Path], cluster_secret: bytes) -> None:
         self._directories = directories
-        self._cluster_secret = cluster_secret
+        self._cluster_secrets: Sequence[bytes] = (cluster_secret,)
         self._versions: list[tuple[int, int, int]] = []
         self.current: dict[str, str] = {}
 
-    def refresh(self, cluster_secret: bytes | None = None) -> bool:
-        """Read the files again if they or the cluster secret have changed. Return whether the fingerprints have changed."""
+    def refresh(self, cluster_secrets: Sequence[bytes] = ()) -> bool:
+        """Read the files again if they or the cluster secrets have changed. Return whether the fingerprints have changed."""
         previous = self.current
-        if cluster_secret is not None and cluster_secret != self._cluster_secret:
-            self._cluster_secret = cluster_secret
+        if cluster_secrets and cluster_secrets != self._cluster_secrets:
+            self._cluster_secrets = cluster_secrets
             self._versions = []
         try:
             versions = self._file_versions()
@@ -50,4 +50,4 @@ class SecretFingerprints:
     def _read_directory(self, directory: Path) -> dict[str, str]:
         defaults, _ = property_file(str(directory / _DEFAULTS_FILE), {})
         portable, _ = property_file(str(directory / PORTABLE_FILE), {})
-        return fingerprints(defaults, portable, self._cluster_secret)
+        return fingerprints(defaults, portable, *self._cluster_secrets)

@@ -13,7 +13,12 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import revoked_access
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import ROTATING, TITLES, parse_versions
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import (
+    ROTATING,
+    TITLES,
+    parse_versions,
+    rotation_target,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.values import token_key
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import codec, retired_keys, revocations
 
@@ -105,11 +110,12 @@ class Comparison:
 
 @dataclass(frozen=True)
 class Deployed:
-    """The secrets and the text of the versions file by host, and the masters that cannot be reached."""
+    """The secrets and the text of the versions file by host, the masters that cannot be reached, and a backup's revocations."""
 
     secrets: Mapping[str, Secrets]
     versions: Mapping[str, str]
     unreachable: Sequence[str] = ()
+    imported: str = ""
 
     def compare(self, name: str) -> Comparison:
         """Find the current value of a secret."""
@@ -141,7 +147,7 @@ class Deployed:
         return Comparison(newest.id, history, highest)
 
     def _is_retired(self, key: HostValue) -> bool:
-        stored = revoked_access.parse(*(secrets.get("revocations", "") for secrets in self.secrets.values()))
+        stored = revoked_access.parse(self.imported, *(secrets.get("revocations", "") for secrets in self.secrets.values()))
         return key.id in retired_keys.expiry_times(stored.values(), [retired_keys.SigningKey(key.id, key.version)])
 
     def problem(self, replaced: Collection[str] = ()) -> str:
@@ -173,6 +179,10 @@ class Deployed:
             known.append({name: value for name, value in self.secrets[host].items() if name not in omitted})
         return _with_shortest_overlaps(known)
 
+    def has_begun_rotation(self) -> bool:
+        """Return whether any host accepts a cluster secret that is newer than the current one."""
+        return max(map(rotation_target, self.versions.values()), default=0) > self.compare("cluster").highest
+
     def version_of(self, name: str, value: str, now_ms: int) -> int:
         """Return the version that a value has once it is the current one."""
         value_id = fingerprint(name, value)
@@ -195,9 +205,11 @@ class Deployed:
         ]
         versions = {name: history[name][value_id] for name, value_id in ids.items()}
         cluster_keys = self._cluster_keys(history["cluster"], accepted or [chosen["cluster"]], now_ms)
+        if accepted:
+            versions[ROTATING] = self.version_of("cluster", accepted[-1], now_ms)
         return {
             "history": json.dumps(history, sort_keys=True),
-            "versions": json.dumps(versions | ({ROTATING: True} if accepted else {})),
+            "versions": json.dumps(versions),
             "rest_history": json.dumps([codec.encode(key) for key in keys]),
             "cluster_history": json.dumps([codec.encode(key) for key in cluster_keys]),
         }

@@ -28,14 +28,16 @@ class Step:
 
 
 def _accepted_by(secrets: Mapping[str, str]) -> list[str]:
-    return [value.strip() for value in secrets.get("cluster_accepted", "").split(SEPARATOR) if value.strip()]
+    values = [value.strip() for value in secrets.get("cluster_accepted", "").split(SEPARATOR)]
+    # Release 0.6.0 replaces the cluster secret without removing the list of an earlier rotation.
+    return values if secrets["cluster"] in values else []
 
 
-def plan(known: Sequence[Mapping[str, str]], requested: str) -> list[Step]:
+def plan(known: Sequence[Mapping[str, str]], requested: str, substitute: str = "") -> list[Step]:
     """Return one step if the cluster secret stays the same, and otherwise the three steps of a rotation.
 
     `known` has the hosts' secrets without outdated values, and at least one cluster secret. `requested` is the secret from the inventory or
-    a generated replacement, or an empty string.
+    a generated replacement, or an empty string. `substitute` is the new secret of a rotation that has begun, in case no master has it.
     """
     current_hosts = [secrets for secrets in known if secrets.get("cluster")]
     sent = current_hosts[0]["cluster"]
@@ -43,7 +45,7 @@ def plan(known: Sequence[Mapping[str, str]], requested: str) -> list[Step]:
     # A secret that any master has stopped accepting is no longer sent, and must not become valid again.
     in_use = [value for value in lists[0] if all(value in accepted for accepted in lists)]
     pending = [accepted[-1] for accepted in lists if accepted]
-    newest = requested.strip() or (pending[0] if pending else sent)
+    newest = requested.strip() or (pending[0] if pending else substitute or sent)
     older = [value for value in dict.fromkeys([*in_use, sent]) if value != newest]
     if not older:
         return [Step(newest)]

@@ -6,7 +6,7 @@ import json
 
 #: The file's path in spark_state_dir. All users can read it, because the status of an open cluster runs without sudo.
 VERSIONS_FILE = "secret-versions/versions.json"
-#: This key is true in the file while a rotation of the cluster secret is unfinished.
+#: While a rotation of the cluster secret is unfinished, this key has the version of the new secret.
 ROTATING = "rotating"
 #: The secrets that have versions, and their names in messages.
 TITLES = {
@@ -26,9 +26,9 @@ def parse_versions(text: str) -> dict[str, int]:
         return {}
 
 
-def is_rotating(text: str) -> bool:
-    """Return whether the file records an unfinished rotation of the cluster secret."""
+def rotation_target(text: str) -> int:
+    """Return the version of the new cluster secret if the file records an unfinished rotation, and otherwise 0."""
     try:
-        return json.loads(text).get(ROTATING) is True
-    except (ValueError, AttributeError):
-        return False
+        return int(json.loads(text).get(ROTATING, 0))
+    except (ValueError, TypeError, AttributeError):
+        return 0

@@ -12,8 +12,16 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.proper
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.lines import line_of
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, meant_by, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import (
+    NOT_SHOWN,
+    Inventory,
+    Problem,
+    meant_by,
+    name_list,
+    show,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.owned import ZOO_CFG, mapping
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.files import MIN_SECRET_BYTES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.keys import (
     BY_NAME,
     JWS_FILTER,
@@ -24,6 +32,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.security_keys import USERS_FILE, WEB_KEY_FILE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.sources import InvalidValue, Layer, validate_layers
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.cluster_secrets import SEPARATOR
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.util.master_names import select_masters
 from ansible_collections.spark_ha.standalone.plugins.module_utils.variable_keys import SPARKD_OPTIONS
 
@@ -49,6 +58,7 @@ def check(inventory: Inventory) -> list[Problem]:
         *(_rejected(inventory, hosts) if hosts else ()),
         *_rest(inventory, bool(hosts)),
         *_rotation(inventory, bool(hosts)),
+        *_cluster_secret(inventory, hosts),
     ]
     named = {problem.variable for problem in refused}
     found = [*(problem for problem in owned.check(inventory) if problem.variable not in named), *refused]
@@ -198,6 +208,16 @@ def _forgotten_masters(inventory: Inventory) -> Iterator[Problem]:
                 problem = f"This is the address of {host}, which is in the group spark_masters."
                 fix = f"remove {host} from the group, or run without spark_forget_masters."
                 yield Problem((host,), "spark_forget_masters", name, problem, fix)
+
+
+def _cluster_secret(inventory: Inventory, hosts: Iterable[str]) -> Iterator[Problem]:
+    """Reject a cluster secret that the daemons cannot load, because a rotation to that secret could never complete."""
+    for value, same in inventory.by_value("sparkd_cluster_secret", hosts):
+        text = str(value or "").strip()
+        if value and (len(text) < MIN_SECRET_BYTES or not text.isascii() or SEPARATOR in text):
+            problem = f"The secret must have at least {MIN_SECRET_BYTES} ASCII characters, and no empty line."
+            fix = "use the output of `openssl rand -hex 32`, or remove the variable to get a generated value."
+            yield Problem(same, "sparkd_cluster_secret", NOT_SHOWN, problem, fix)
 
 
 def _rotation(inventory: Inventory, sparkd: bool) -> Iterator[Problem]:

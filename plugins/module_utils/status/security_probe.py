@@ -11,7 +11,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import VERSIONS_FILE, is_rotating, parse_versions
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import (
+    VERSIONS_FILE,
+    parse_versions,
+    rotation_target,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import LIMIT, open_file, text_or_empty
 
@@ -69,7 +73,7 @@ def secret_versions(state_dir: str) -> dict[str, int]:
 
 def rotation_unfinished(state_dir: str) -> bool:
     """Return whether this host has not yet received the last step of a rotation of the cluster secret."""
-    return bool(is_rotating(_read_versions(state_dir)))
+    return bool(rotation_target(_read_versions(state_dir)))
 
 
 def authorities() -> dict[str, str]:

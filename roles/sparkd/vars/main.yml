@@ -25,6 +25,7 @@ _sparkd_deployed:
     {{ dict(ansible_play_hosts
             | zip(ansible_play_hosts | map('extract', hostvars, ['__sparkd_versions', 'secrets', 'versions']) | map('default', ''))) }}
   unreachable: "{{ __sparkd_unreachable }}"
+  imported: "{{ _sparkd_given.revoked }}"
 # The state store location of the previous run. It is empty for a new cluster.
 _sparkd_place: >-
   {{ (__sparkd_place.results | selectattr('content', 'defined') | map(attribute='content') | first | default('e30=')

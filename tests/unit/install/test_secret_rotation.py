@@ -7,7 +7,7 @@ import pytest
 from ansible_collections.spark_ha.standalone.plugins.filter.secret_history import current_secrets, with_secret_history
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import secret_rotation
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import is_rotating
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import rotation_target
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.cluster_secrets import SEPARATOR, Stage
 from sparkd.core import retired_keys
 from sparkd.core.codec import decode, encode
@@ -27,6 +27,7 @@ class Hosts:
     def __init__(self, **options):
         self.files = {host: {} for host in HOSTS}
         self.stored = {}
+        self.imported = ""
         self.now_s = 1000
         self.deploy(**options)
 
@@ -36,6 +37,7 @@ class Hosts:
         deployed = {
             "secrets": {host: self.files[host] | {"revocations": revocations} for host in online if host in MASTERS and self.files[host]},
             "versions": {host: self.files[host].get("versions", "") for host in online},
+            "imported": self.imported,
         }
         current = current_secrets(deployed, {"cluster": given}, rotate)
         assert not current["problem"], current["problem"]
@@ -74,7 +76,7 @@ class Hosts:
 
     def only_secret(self):
         (secret,) = set().union(*map(self.accepted, HOSTS))
-        assert not any(is_rotating(files["versions"]) or files["cluster_accepted"] for files in self.files.values())
+        assert not any(rotation_target(files["versions"]) or files["cluster_accepted"] for files in self.files.values())
         return secret
 
 
@@ -91,7 +93,7 @@ def test_the_next_run_completes_an_interrupted_rotation(writes, options):
     hosts = Hosts()
     old = hosts.only_secret()
     hosts.deploy(**options, writes=writes)
-    assert any(is_rotating(files["versions"]) for files in hosts.files.values()) == (writes < WRITES)
+    assert any(rotation_target(files["versions"]) for files in hosts.files.values()) == (writes < WRITES)
     hosts.deploy(given=options.get("given", ""))
     assert hosts.only_secret() == options.get("given", hosts.sent("a")) != old
     assert hosts.is_retired(old, "a")
@@ -151,6 +153,41 @@ def test_a_stopped_cluster_gets_the_new_secret_in_one_step():
     old = hosts.only_secret()
     assert hosts.deploy(rotate=["cluster"], gradual=False) == 1
     assert hosts.only_secret() != old
+
+
+@pytest.mark.parametrize("gradual", [True, False])
+@pytest.mark.parametrize("reached", ["a", "w"])
+def test_a_rotation_that_has_reached_only_one_host_is_completed(reached, gradual):
+    hosts = Hosts()
+    old = hosts.only_secret()
+    first, *_ = hosts.plan(HOSTS, ["cluster"], "", gradual=True)
+    hosts.files[reached] = {name: first[name] for name in FILES}
+    hosts.deploy(gradual=gradual)
+    assert hosts.only_secret() != old
+    assert hosts.deploy() == 1
+
+
+def test_the_list_of_a_rotation_before_a_rollback_revives_no_secret():
+    hosts = Hosts()
+    hosts.deploy(rotate=["cluster"], writes=len(HOSTS))
+    leftover = hosts.files["a"]["cluster_accepted"]
+    hosts.deploy(given="the secret that release 0.6.0 installs", gradual=False)
+    for files in hosts.files.values():
+        files["cluster_accepted"] = leftover
+    assert hosts.deploy() == 1
+    assert hosts.only_secret() == "the secret that release 0.6.0 installs"
+
+
+def test_a_backup_that_has_retired_the_hosts_secret_replaces_it_in_one_step():
+    hosts = Hosts()
+    image = dict(hosts.files)
+    hosts.deploy(rotate=["cluster"])
+    new = hosts.only_secret()
+    hosts.files = image
+    hosts.imported = json.dumps([encode(one) for one in hosts.stored.values()])
+    hosts.stored = {}
+    first, *later = hosts.plan(HOSTS, [], new, gradual=True)
+    assert (first["cluster"], later) == (new, [])
 
 
 def report(name, stage="SENDS", version=7, **changes):

@@ -123,6 +123,12 @@ def test_a_secret_of_the_inventory_cannot_be_rotated(secret: str, variable: str,
     assert check({**given, "sparkd_rotate": list({"cluster", "rest"} - {secret})}) == []
 
 
+@pytest.mark.parametrize("secret", ["too short", "ä" * 20, "the first paragraph\n\nthe second paragraph"])
+def test_a_cluster_secret_that_the_daemons_cannot_load_is_rejected(secret):
+    found = one(check({"spark_daemons": "sparkd", "sparkd_cluster_secret": secret}))
+    assert (found.warning, found.variable, found.value) == (False, "sparkd_cluster_secret", "(not shown)")
+
+
 @pytest.mark.parametrize("secret", ['hun"ter\\2', "hunter2" * 20, "hun"])
 def test_escaped_truncated_and_short_secrets_are_masked(secret: str) -> None:
     assert model.masked(model.Problem((), "name", model.show("name", secret), "", ""), [secret]).value == "(not shown)"

@@ -48,7 +48,7 @@ def test_a_master_with_a_retired_cluster_secret_needs_a_deployment():
 
 def test_an_unfinished_rotation_is_named(tmp_path):
     (tmp_path / VERSIONS_FILE).parent.mkdir()
-    (tmp_path / VERSIONS_FILE).write_text(json.dumps({"cluster": 1, "rotating": True}))
+    (tmp_path / VERSIONS_FILE).write_text(json.dumps({"cluster": 1, "rotating": 2}))
     (warning,) = set(report(b={"rotation_unfinished": security_probe.rotation_unfinished(str(tmp_path))})["warnings"]) - set(
         report()["warnings"]
     )

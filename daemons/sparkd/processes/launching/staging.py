@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
+import itertools
 import json
 import logging
 import random
@@ -199,11 +200,14 @@ async def _download(upload: Upload, target: Path, settings: WorkerSettings, lead
             target.parent.mkdir(parents=True, exist_ok=True)
             tls = client_context(settings.web.tls.ca_file if settings.web.tls else None) if master.rest.startswith("https:") else None
             with contextlib.closing(Incoming(target, upload.sha256, upload.size, durable=False)) as incoming:
-                transfer.download(master.rest, tls, settings.cluster_secrets.sent, upload.sha256, incoming, stop.is_set)
+                transfer.download(master.rest, tls, secret, upload.sha256, incoming, stop.is_set)
 
     failed_s = 0.0
-    while True:
+    for attempt in itertools.count():
         master, began_s = leader(), time.monotonic()
+        # A leader that missed an unfinished rotation accepts only the old secret.
+        secrets = settings.cluster_secrets.sent_first()
+        secret = secrets[attempt % len(secrets)]
         try:
             if master is not None and master.rest:
                 await _stoppable(download)

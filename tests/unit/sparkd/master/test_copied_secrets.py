@@ -53,10 +53,12 @@ def test_a_secret_is_removed_only_if_all_suitable_workers_supply_it(kind, worker
     assert "leaked" not in warning
 
 
-def test_workers_may_use_different_cluster_secrets_during_a_rotation():
-    rotated = Worker(WorkerInfo("r", "host", 1, 1, 1, features=(DEFAULTS,), secret_fingerprints=fingerprints(DEFAULT, (), b"new secret")))
+@pytest.mark.parametrize(("of_leader", "of_worker"), [("old new", "old"), ("old new", "new"), ("old", "old new"), ("new", "old new")])
+def test_one_common_cluster_secret_suffices_during_a_rotation(of_leader, of_worker):
+    reported = fingerprints(DEFAULT, (), *of_worker.encode().split())
+    rotating = Worker(WorkerInfo("w", "host", 1, 1, 1, features=(DEFAULTS,), secret_fingerprints=reported), WorkerState.ALIVE)
     description = with_cluster_defaults(DriverDescription("python", properties=DEFAULT), {})
-    stored, warning = without_copied_secrets(description, [worker(DEFAULT), rotated], CLUSTER_SECRET, b"new secret")
+    stored, warning = without_copied_secrets(description, [rotating], *of_leader.encode().split())
     assert (KEY in stored.properties, warning) == (False, "")
 
 

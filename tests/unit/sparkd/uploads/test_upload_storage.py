@@ -223,6 +223,14 @@ async def test_a_worker_gets_a_file_that_the_leader_has_lost_or_damaged(masters,
         await staging.with_uploads(description, tmp_path / "second", settings, masters.leader.address)
 
 
+async def test_a_worker_downloads_from_a_leader_that_has_only_the_old_cluster_secret(masters, tmp_path):
+    await submit(masters, tmp_path / "data.bin")
+    settings = WorkerSettings("h", (), cluster_secret=SECRET)
+    settings.cluster_secrets.update(b"the new secret", (SECRET, b"the new secret"))
+    await staging.with_uploads(masters.leader.submitted[0][0], tmp_path / "driver", settings, masters.leader.address)
+    assert (tmp_path / "driver/job/data.bin").read_bytes() == DATA
+
+
 async def test_a_driver_that_writes_to_one_of_its_files_does_not_change_the_original(tmp_path):
     (tmp_path / "shared.json").write_text("original")
     (directory := tmp_path / "driver").mkdir()

@@ -54,8 +54,8 @@ def test_a_worker_reports_only_the_secrets_that_all_its_spark_versions_inherit(t
     assert secrets.refresh()
     assert list(secrets.current) == [KEY]
     assert not secrets.refresh()
-    assert secrets.refresh(b"another cluster secret")
-    assert secrets.current == {KEY: fingerprint(KEY, "same", b"another cluster secret")}
+    assert secrets.refresh((SECRET, b"new secret"))
+    assert secrets.current[KEY].split() == [fingerprint(KEY, "same", SECRET), fingerprint(KEY, "same", b"new secret")]
     (directories[0] / PORTABLE_FILE).unlink()
     assert secrets.refresh()
     assert not secrets.current
