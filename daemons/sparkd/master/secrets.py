@@ -30,7 +30,8 @@ class MasterSecrets:
         self._secrets = settings.cluster_secrets
         self._files = ClusterSecretFiles(settings.cluster_secret_file) if settings.cluster_secret_file else None
         self._revocations = revocations
-        self._logged: set[str] = set()
+        self._stale = False
+        self._withdrawn = False
 
     async def reload(self) -> None:
         """Read the cluster secrets from their files. A retired secret is not accepted, even if this master missed its removal."""
@@ -59,18 +60,16 @@ class MasterSecrets:
         leader would declare the healthy workers dead, which is worse than having no leader.
         """
         stale = self.missed_signing_key()
-        self._log_once("signing_key_retired", stale, "this master missed a rotation of the signing key")
+        if stale and not self._stale:
+            log.warning("event=signing_key_retired why=%s", json.dumps("this master missed a rotation of the signing key; run site.yml"))
+        self._stale = stale
         engine.set_stale(stale)
-        withdrawn = self.missed_cluster_secret()
-        self._log_once("cluster_secret_retired", withdrawn, RETIRED_SECRET)
-        engine.set_withdrawn(withdrawn)
 
-    def _log_once(self, event: str, applies: bool, why: str) -> None:
-        if not applies:
-            self._logged.discard(event)
-        elif event not in self._logged:
-            self._logged.add(event)
-            log.warning("event=%s why=%s", event, json.dumps(f"{why}; run site.yml"))
+        withdrawn = self.missed_cluster_secret()
+        if withdrawn and not self._withdrawn:
+            log.warning("event=cluster_secret_retired why=%s", json.dumps(f"{RETIRED_SECRET}; run site.yml"))
+        self._withdrawn = withdrawn
+        engine.set_withdrawn(withdrawn)
 
     def rotation_report(self, workers: Iterable[Worker]) -> dict[str, object]:
         """Return the stage of this master and of each sparkd worker that is not DEAD.

@@ -178,6 +178,7 @@ TABLE: dict[str, dict[str, int]] = {
     "web POST /login": {"/login name=alice&password=": 403},
     "web POST /logout": {"/logout": 303},
     "web GET /static/{name}": {"/static/sparkd.js": 200},
+    "web GET /json/secrets/cluster": {"/json/secrets/cluster": 403},
     **{f"web GET {path}": {path: 403} for path in ("/metrics", *METRICS, *(f"{each}/" for each in METRICS))},
     "web GET /history-server": {"/history-server": 403},
     "web * /history-server/{path}": {"/history-server/history/{app}/": 403},
