@@ -272,7 +272,8 @@ def test_a_returning_master_does_not_undo_a_rotation(tmp_path: Path, secure: boo
         return {str(path.relative_to(tmp_path / name)): path.read_text() for path in (tmp_path / name).rglob("*") if path.is_file()}
 
     deploy()
-    deploy("a", "-e", "sparkd_rotate=rest,cluster sparkd_rest_overlap_s=0")
+    # A rotation of the cluster secret needs running daemons, so test_secret_rotation_play.py tests it with an absent master.
+    deploy("a", "-e", "sparkd_rotate=rest sparkd_rest_overlap_s=0")
     master, worker = files("b"), files("w")
     assert files("a") != master
     assert "The signing key on a is outdated according to w" in deploy("b", succeeds=False)

@@ -348,7 +348,8 @@ def test_a_sparkd_master_records_its_recovery_mode_and_the_files_that_require_a_
     arguments(command, tmp_path / "sha256sum", PATH=str(tmp_path))
     assert (runtime / "recovery-mode").read_text().strip() == "ZOOKEEPER"
     watched = {Path(line).name for line in (runtime / "started-with").read_text().splitlines()}
-    assert watched >= {"spark-master.service", "spark-env.sh", ".artifact.sha256", "cluster.secret", "rest.keys", "master-web.pem"}
+    assert watched >= {"spark-master.service", "spark-env.sh", ".artifact.sha256", "zookeeper.secret", "rest.keys", "master-web.pem"}
+    assert "cluster.secret" not in watched, "the master reloads the cluster secret"
     assert "users" not in watched, "adding or removing a user restarts no service"
 
 
