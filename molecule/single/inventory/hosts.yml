@@ -3,7 +3,8 @@ all:
   hosts:
     ha1: {ansible_host: 192.168.89.11, lab_distribution: debian-13}
   vars:
-    spark_daemons: apache
+    cluster_defaults: "0.6"
+    spark_daemons: sparkd
     spark_recovery_mode: ZOOKEEPER
 
 zookeeper:
