@@ -22,10 +22,11 @@ class Leader:
         self.silent = {"w1": "127.0.0.9"}
         self.events = []
         self.probe = mock.AsyncMock(return_value=True)
+        self.engine = mock.AsyncMock()
 
     async def check(self):
         with mock.patch("sparkd.master.silent_hosts.is_unreachable", self.probe):
-            await SilentHosts(self.silent, mock.AsyncMock(), lambda: self.cluster, self.events.append).check()
+            await SilentHosts(self.silent, self.engine, lambda: self.cluster, self.events.append).check()
 
 
 async def test_an_unreachable_host_is_reported_once():
@@ -41,6 +42,26 @@ async def test_a_host_that_answers_only_the_last_probe_keeps_its_executors():
     leader.probe.side_effect = [True, True, False]
     await leader.check()
     assert (leader.events, leader.silent) == ([], {})
+
+
+@pytest.mark.parametrize("first_isolated_probe", [1, 2])
+async def test_a_leader_whose_network_fails_during_the_probes_reports_no_healthy_host(first_isolated_probe):
+    leader = Leader()
+    network = SimpleNamespace(works=True)
+
+    def probe(*_):
+        if leader.probe.await_count == first_isolated_probe:
+            network.works = False
+        # An earlier probe is lost by chance.
+        return leader.probe.await_count < first_isolated_probe or not network.works
+
+    def wait_until_the_network_returns():
+        network.works = True
+
+    leader.probe.side_effect = probe
+    leader.engine.wait_for_confirmed_write.side_effect = wait_until_the_network_returns
+    await leader.check()
+    assert leader.events == []
 
 
 @pytest.mark.parametrize("still_unreachable", [False, True])
