@@ -53,6 +53,7 @@ def configure(directory: Path, environ: Mapping[str, str]) -> None:
         "spark_log_level": "info",
         "spark_python": sys.executable,
         "spark_short_lease_ms": 0,
+        "spark_silence_restarts_drivers": False,
         "spark_silence_timeout_s": 0,
     }
     # LocalCluster sets this variable for its daemons, but the jobs of a deployed worker do not inherit it.

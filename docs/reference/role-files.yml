@@ -151,6 +151,10 @@ zookeeper:
   - paths: [/etc/zookeeper/zoo.cfg]
     task: configure.yml
     from: [templates/zookeeper/zoo.cfg.j2]
+  - paths: [/opt/spark-ha/zookeeper-leader-timeout.jar]
+    note: "Only with `zookeeper_leader_timeout_ms`."
+    task: configure.yml
+    from: [roles/zookeeper/files/leader-timeout.jar]
   - paths: [/etc/zookeeper/secrets.opts]
     task: configure.yml
     from: [roles/zookeeper/vars/main.yml:_zookeeper_options]

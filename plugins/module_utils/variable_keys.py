@@ -29,6 +29,8 @@ SPARK_KEYS = {
     "spark.worker.timeout": "spark_worker_timeout_s",
     "spark.sparkd.silenceTimeout": "spark_silence_timeout_s",
     "SPARKD_SILENCE_TIMEOUT": "spark_silence_timeout_s",
+    "spark.sparkd.silenceRestartsDrivers": "spark_silence_restarts_drivers",
+    "SPARKD_SILENCE_RESTARTS_DRIVERS": "spark_silence_restarts_drivers",
     "spark.sparkd.zookeeper.shortLease": "spark_short_lease_ms",
     "SPARKD_SHORT_LEASE": "spark_short_lease_ms",
     "spark.sparkd.zookeeper.sessionTimeout": "spark_session_timeout_ms",

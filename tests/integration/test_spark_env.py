@@ -82,9 +82,18 @@ CASES: dict[str, dict[str, Any]] = {
         "spark_silence_timeout_s": 5,
         "__sparkd_secrets": {"rest": "a2V5"},
     },
+    "overridden": {
+        "spark_daemons": "sparkd",
+        "cluster_defaults": "0.6",
+        "cluster_secure": False,
+        "spark_auto_size": False,
+        "spark_defaults": {"spark.sparkd.silenceTimeout": "9s", "spark.sparkd.zookeeper.shortLease": "6s"},
+        "__sparkd_secrets": {"rest": "a2V5"},
+    },
     "secure": {
         "spark_silence_timeout_s": "5",
         "spark_short_lease_ms": "3000",
+        "spark_silence_restarts_drivers": "yes",
         "spark_daemons": "sparkd",
         "cluster_secure": True,
         "spark_conf_dir": "{{ out_root }}/secure/conf",
@@ -650,6 +659,7 @@ def test_a_master_and_a_worker_get_their_own_keys_from_the_same_files(rendered: 
 
     assert not master.apache_workers
     assert (master.policy.silence_timeout_s, master.recovery.short_lease_s) == (5.0, 3.0)
+    assert master.policy.silence_restarts_drivers
     assert master.web.tls and worker.web.tls and master.recovery.zookeeper_tls and master.spark_auth
     assert (master.web.tls.key_file, worker.web.tls.key_file, master.recovery.zookeeper_tls.key_file) == (
         master_key,
@@ -677,3 +687,9 @@ def test_the_timeouts_for_a_lost_host_are_not_properties_that_an_older_master_wo
 @pytest.mark.parametrize("case", ["sparkd", "impatient"])
 def test_timeouts_for_a_lost_host_that_have_no_effect_are_omitted(rendered: Path, case: str) -> None:
     assert not {"SPARKD_SILENCE_TIMEOUT", "SPARKD_SHORT_LEASE"} & environment(rendered, case).keys()
+
+
+def test_explicit_properties_override_the_recommended_timeouts_for_a_lost_host(rendered: Path) -> None:
+    assert not {"SPARKD_SILENCE_TIMEOUT", "SPARKD_SHORT_LEASE"} & environment(rendered, "overridden").keys()
+    properties = json.loads((rendered / "overridden.json").read_text())["/etc/spark/spark-defaults.conf"]["content"]
+    assert "spark.sparkd.silenceTimeout 9s" in properties.splitlines()

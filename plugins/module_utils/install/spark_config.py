@@ -20,7 +20,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.computed_sizes import computed_sizes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import heap
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import key_values, sparkd_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import key_values, keys_of, sparkd_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text, written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.queues import queue_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import SECRET_KEY as SECRET_KEY
@@ -77,17 +77,27 @@ def worker_offer(variables: Variables) -> tuple[int, str]:
 
 
 def host_loss_environment(variables: Variables) -> dict[str, str]:
-    """Return sparkd's silence timeout and short lease as environment variables, which masters before 0.6.0 ignore.
+    """Return sparkd's settings for the loss of a host as environment variables, which older masters ignore.
 
-    Such a master can restart during an upgrade. It would reject the property for the short lease. With a silence timeout below its lease,
-    it would drop the executors of healthy hosts when its own network fails.
+    Such a master can restart during an upgrade, and would reject an unknown property. With a silence timeout below its lease, a master
+    before 0.6.0 would drop the executors of healthy hosts when its own network fails.
     """
     environment = {}
-    if 0 < variables["spark_silence_timeout_s"] < variables["spark_worker_timeout_s"]:
+    uses_silence_timeout = 0 < variables["spark_silence_timeout_s"] < variables["spark_worker_timeout_s"]
+    if uses_silence_timeout and not _has_overriding_property(variables, "spark_silence_timeout_s"):
         environment["SPARKD_SILENCE_TIMEOUT"] = f"{variables['spark_silence_timeout_s']}s"
-    if variables["spark_short_lease_ms"] and variables["spark_recovery_mode"] == "ZOOKEEPER":
+    uses_short_lease = variables["spark_short_lease_ms"] and variables["spark_recovery_mode"] == "ZOOKEEPER"
+    if uses_short_lease and not _has_overriding_property(variables, "spark_short_lease_ms"):
         environment["SPARKD_SHORT_LEASE"] = f"{variables['spark_short_lease_ms']}ms"
+    if variables["spark_silence_restarts_drivers"]:
+        environment["SPARKD_SILENCE_RESTARTS_DRIVERS"] = "true"
     return environment
+
+
+def _has_overriding_property(variables: Variables, variable: str) -> bool:
+    """Return whether a variable has its recommended value while spark_defaults sets its property, which the environment would hide."""
+    is_explicit = any(key in recommended.explicit_properties(variables) for key in keys_of(variable))
+    return is_explicit and variable in recommended.in_effect(variables)
 
 
 def environment_sections(variables: Variables) -> dict[str, dict[str, str]]:

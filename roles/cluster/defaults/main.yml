@@ -128,6 +128,7 @@ spark_worker_timeout_s: "{{ 10 if spark_daemons == 'apache' and cluster_spark_li
 spark_silence_timeout_s: >-
   {{ cluster_defaults | spark_ha.standalone.recommended_default('spark_silence_timeout_s', 0, spark_daemons=spark_daemons | default(none),
   spark_recovery_mode=spark_recovery_mode | default(none)) }}
+spark_silence_restarts_drivers: false # Whether spark_silence_timeout_s also applies to drivers (sparkd only).
 # Lease of sparkd's leader while ZooKeeper responds quickly, in milliseconds.
 spark_short_lease_ms: >-
   {{ cluster_defaults | spark_ha.standalone.recommended_default('spark_short_lease_ms', 0, spark_daemons=spark_daemons | default(none),

@@ -490,9 +490,16 @@ argument_specs:
         description: >-
           Seconds after which executors are replaced if their host does not answer even TCP probes (sparkd only). A host that is paused or
           unreachable for longer loses its executors. 0 means spark_worker_timeout_s, which is also the maximum, and which always applies to
-          drivers and to the working executors of a restarting worker. Sets spark.sparkd.silenceTimeout and SPARKD_SILENCE_TIMEOUT.
+          the working executors of a restarting worker. Sets spark.sparkd.silenceTimeout and SPARKD_SILENCE_TIMEOUT.
         type: int
         default: 0
+      spark_silence_restarts_drivers:
+        description: >-
+          Whether spark_silence_timeout_s also applies to drivers (sparkd only). The worker of a lost or paused host is then DEAD, and its
+          supervised drivers restart elsewhere, without waiting for spark_worker_timeout_s. Sets spark.sparkd.silenceRestartsDrivers and
+          SPARKD_SILENCE_RESTARTS_DRIVERS.
+        type: bool
+        default: false
       spark_short_lease_ms:
         description: >-
           Lease of sparkd's leader while ZooKeeper responds quickly, in milliseconds. If the leader's host is lost or paused, a standby

@@ -54,6 +54,7 @@ _destroy_zookeeper_paths:
   - /run/zookeeper
   - /etc/systemd/system/{{ cluster_unit_zookeeper }}.d/spark-ha-move-log.conf
   - /opt/spark-ha/move-zookeeper-log.py
+  - /opt/spark-ha/zookeeper-leader-timeout.jar
 _destroy_spark_data: >-
   {{ [spark_work_dir, spark_work_dir ~ '.sparkd*'] + cluster_option.spark_local_dir
      + [spark_recovery_directory, spark_state_dir, spark_log_dir] + lookup('spark_ha.standalone.catalogue', 'spark_data') }}

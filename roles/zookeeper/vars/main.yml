@@ -36,10 +36,23 @@ _zookeeper_classpath: "{{ zookeeper_conf_dir }}:{{ _zookeeper_kind.classpath }}"
 _zookeeper_options: >-
   {{ zookeeper_java_opts | spark_ha.standalone.jvm_options(lookup('spark_ha.standalone.has_secret', 'zookeeper_java_opts')) }}
 _zookeeper_secrets_file: "{{ zookeeper_conf_dir }}/secrets.opts"
+# A Java agent enforces zookeeper_leader_timeout_ms. The unit writes the agent's option to an argument file only if a JVM can load the agent.
+_zookeeper_uses_agent: "{{ cluster_option.zookeeper_leader_timeout_ms > 0 and cluster_ensemble | length > 1 }}"
+_zookeeper_agent:
+  jar: /opt/spark-ha/zookeeper-leader-timeout.jar
+  option_file: /run/zookeeper/agent.opts
+  # The unit contains this checksum, so that a new agent restarts the server. A missing watched file would prevent the start.
+  sources_checksum: >-
+    {{ lookup('ansible.builtin.file', cluster_templates ~ '/../roles/zookeeper/files/jvm/LeaderTimeoutAgent.java',
+              cluster_templates ~ '/../roles/zookeeper/files/jvm/FollowerTimeout.java') | hash('sha256') }}
+_zookeeper_agent_script: >-
+  if {java} {option} -version 2>/dev/null; then echo {option};
+  else echo Warning: cannot load {jar}, so zookeeper_leader_timeout_ms has no effect. Run site.yml. >&2; fi > {option_file}
 # The optimizing compiler would use more than a third of a starting server's CPU time, at a higher priority than the host's jobs.
 _zookeeper_command: >-
   {{ [cluster_java_home ~ '/bin/java', '-Xmx' ~ zookeeper_heap | spark_ha.standalone.heap, '-XX:+ExitOnOutOfMemoryError',
       '-XX:-UsePerfData', '-XX:TieredStopAtLevel=1', '-Dzookeeper.jmx.log4j.disable=true']
+     + (['@' ~ _zookeeper_agent.option_file] if _zookeeper_uses_agent else [])
      + _zookeeper_options.public + (['@' ~ _zookeeper_secrets_file] if _zookeeper_options.secret_file else [])
      + ['-cp', _zookeeper_classpath, 'org.apache.zookeeper.server.quorum.QuorumPeerMain', zookeeper_conf_dir ~ '/zoo.cfg'] }}
 _zookeeper_config: "{{ lookup('spark_ha.standalone.template', 'zookeeper/zoo.cfg.j2') }}"
@@ -144,6 +157,7 @@ _zookeeper_service:
   files:
     - "{{ zookeeper_conf_dir }}/zoo.cfg"
     - "{{ _zookeeper_secrets_file }}"
+    - "{{ _zookeeper_agent.jar }}"
     - "{{ _zookeeper_sudoers }}"
     - "{{ _zookeeper_needrestart }}"
     - /etc/profile.d/zookeeper.sh

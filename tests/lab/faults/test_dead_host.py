@@ -1,5 +1,6 @@
 """The recipes of docs/streams.md on the example inventory, when the host of the leader and of both drivers loses power for good."""
 
+import contextlib
 import json
 import re
 import subprocess
@@ -7,6 +8,7 @@ import time
 from pathlib import Path
 
 import pytest
+from host_loss import faults
 from labs import committed_rows, run, until
 
 PROJECT = Path(__file__).with_name("project")
@@ -32,6 +34,12 @@ VARIABLES = {
 def deployment(lab):
     lab.set_variables(VARIABLES)
     lab.deploy()
+
+
+@pytest.fixture
+def faults_in_effect():
+    with contextlib.ExitStack() as stack:
+        yield stack
 
 
 def submit_command(lab, options, program, name, *arguments):
@@ -71,25 +79,40 @@ def print_pause(lab, title, began, driver_id, name, last_steps):
         previous = moment
 
 
-def start_everything_on_one_host(lab):
-    """Return the ids of the stream and the batch, and the process that follows the batch."""
+def count_executors(lab, host):
+    return len(lab.on_host(host, "pgrep --full '[C]oarseGrainedExecutorBackend' || true").split())
+
+
+def start_both_drivers_on_one_host(lab):
+    """Return the ids of the stream and the batch, and the process that follows the batch.
+
+    The stream's executor runs on another host, because the next attempt then also waits for that executor's exit.
+    """
     for host in SURVIVORS:
         lab.on_host(host, "systemctl stop spark-worker")
+    while until(lambda: faults.zookeeper_leader(lab), "the ensemble") == VICTIM:
+        lab.on_host(VICTIM, "systemctl restart zookeeper")
     while (leader := lab.leader()) != VICTIM:
         lab.on_host(leader, "systemctl restart spark-master")
+    hold_file = lab.shared_directory("orders") / "hold"
+    hold_file.touch()
     stream = deploy_stream(lab, 1)
     command = submit_command(lab, [*NIGHTLY, "--request-id", "night-1"], "load.py", "night-1", "stall")
     follower = subprocess.Popen(command, cwd=PROJECT, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
     batch = next(match[0] for line in follower.stderr if (match := re.search(r"driver-[\d-]+", line)))
-    until(lambda: (lab.shared / "night-1/stalled").exists() and stream_rows(lab), "both jobs to write")
+    until((lab.shared / "night-1/stalled").exists, "the batch to write")
     for host in SURVIVORS:
         lab.on_host(host, "systemctl start spark-worker")
+    until(lambda: all(worker_state(lab, host) == "ALIVE" for host in SURVIVORS), "the other workers")
+    hold_file.unlink()
+    until(lambda: stream_rows(lab), "the stream to write")
+    assert any(count_executors(lab, host) for host in SURVIVORS)
     return stream, batch, follower
 
 
 @pytest.mark.lab_last
-def test_both_recipes_recover_without_a_manual_step(lab):
-    stream, batch, follower = start_everything_on_one_host(lab)
+def test_both_recipes_recover_without_a_manual_step(lab, faults_in_effect):
+    stream, batch, follower = start_both_drivers_on_one_host(lab)
     with follower:
         try:
             # A restart replaces the directory below /run through which the worker postpones the disconnect timeout.
@@ -99,11 +122,10 @@ def test_both_recipes_recover_without_a_manual_step(lab):
                 assert (driver["state"], driver["attempt"], lab.host_at(driver["worker_address"])) == ("RUNNING", 1, VICTIM)
             assert lab.leader() == VICTIM
 
-            run("podman", "kill", VICTIM)
-            cut = time.time()
+            cut = faults_in_effect.enter_context(faults.power_cut(lab, VICTIM))
             until(lambda: lab.leader() != VICTIM, "a new leader")
             detection = {"a client reached the new leader": time.time()}
-            until(lambda: worker_state(lab, VICTIM) == "DEAD", "the worker timeout")
+            until(lambda: worker_state(lab, VICTIM) == "DEAD", "the loss of the worker")
             detection["the worker was DEAD"] = time.time()
             rows_before = len(stream_rows(lab))
             until(lambda: len(stream_rows(lab)) > rows_before, "the stream to continue")

@@ -40,7 +40,7 @@ def test_the_archive_has_the_java_agent_of_the_current_sources(tmp_path):
     bundle = pack(PACKAGE, make_wheel(tmp_path / "kazoo-1-py3-none-any.whl"))
     with tarfile.open(fileobj=io.BytesIO(bundle.content)) as tar, zipfile.ZipFile(tar.extractfile(AGENT)) as jar:
         built = {Path(name).name: jar.read(name) for name in jar.namelist() if name.endswith(".java")}
-    assert built == {path.name: path.read_bytes() for path in PACKAGE.glob("jvm/*.java")}, "run scripts/connect-timeout-jar"
+    assert built == {path.name: path.read_bytes() for path in PACKAGE.glob("jvm/*.java")}, "run scripts/agent-jars"
 
 
 def test_the_command_runs_isolated(tmp_path: Path) -> None:

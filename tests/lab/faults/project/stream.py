@@ -11,6 +11,9 @@ from pyspark.sql import SparkSession
 directory, version = Path(sys.argv[1]), int(sys.argv[2])
 stopping = threading.Event()
 signal.signal(signal.SIGTERM, lambda *_: stopping.set())
+# A test can delay the application, in order to choose its executor's host.
+while (directory / "hold").exists():
+    time.sleep(0.1)
 spark = SparkSession.builder.getOrCreate()
 (directory / "session").touch()
 rows = spark.readStream.format("rate").options(rowsPerSecond=10, numPartitions=1).load().selectExpr("value", f"{version} AS version")
