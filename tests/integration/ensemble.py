@@ -92,6 +92,7 @@ class Server:
     directory: Path
     jars: Path
     process: subprocess.Popen[bytes] | None = field(default=None, repr=False)
+    java_options: tuple[str, ...] = ()
 
     @property
     def endpoint(self) -> str:
@@ -145,9 +146,10 @@ class Server:
         if self.running:
             return
         java = str(Path(os.environ["JAVA_HOME"]) / "bin" / "java") if os.environ.get("JAVA_HOME") else "java"
+        options = [*JVM, *SIMPLE_LOG, *self.java_options]
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(
-                [java, *JVM, *SIMPLE_LOG, "-cp", f"{self.jars}/*", "org.apache.zookeeper.server.quorum.QuorumPeerMain", "zoo.cfg"],
+                [java, *options, "-cp", f"{self.jars}/*", "org.apache.zookeeper.server.quorum.QuorumPeerMain", "zoo.cfg"],
                 cwd=self.directory,
                 stdin=subprocess.DEVNULL,
                 stdout=log,

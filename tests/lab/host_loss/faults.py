@@ -71,6 +71,16 @@ def stall_fsyncs(lab):
         time.sleep(2)
 
 
+def slow_fsyncs(lab):
+    """Delay every fsync on all hosts by 2 s, for 40 s."""
+    marker = lab.shared / "slow-fsync"
+    marker.touch()
+    try:
+        time.sleep(40)
+    finally:
+        marker.unlink()
+
+
 def zookeeper_leader(lab):
     """Return the host of ZooKeeper's leader, or None unless both followers are connected to its peer port."""
     for host in lab.hosts:
