@@ -3,6 +3,7 @@ package sparkd;
 import java.io.File;
 import java.io.FileOutputStream;
 import java.io.IOException;
+import java.lang.reflect.Method;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -41,6 +42,7 @@ public class FetchedFiles implements SparkPlugin, ExecutorPlugin {
     /** The worker deletes this directory without a record. */
     private static final String PACKAGES = "__packages__";
     private static final String ATTRIBUTES = "unix:isDirectory,size,lastModifiedTime,ctime";
+    private static final String ROOT_DIRECTORIES_METHOD = "getOrCreateLocalRootDirs";
     private static final Logger LOG = LoggerFactory.getLogger(FetchedFiles.class);
     private final Set<File> recorded = new HashSet<>();
     private static boolean failureLogged;
@@ -48,7 +50,7 @@ public class FetchedFiles implements SparkPlugin, ExecutorPlugin {
     private static boolean scratchRecorded;
 
     /** Records the names that the worker deletes completely if the executor terminates before init, and therefore before any task. */
-    static synchronized void recordInitialNames(SparkConf conf) throws IOException {
+    static synchronized void recordInitialNames(SparkConf conf) throws IOException, ReflectiveOperationException {
         recordScratch();
         // If the application has replaced the list of plugins, init does not run and the record would stay while tasks write files.
         if (!initialized && conf.get("spark.plugins.defaultList", "").contains(FetchedFiles.class.getName())) {
@@ -79,7 +81,7 @@ public class FetchedFiles implements SparkPlugin, ExecutorPlugin {
         try {
             record(selectNew(initialFiles(context.conf())));
             recordScratch();
-        } catch (IOException | RuntimeException | LinkageError error) {
+        } catch (IOException | ReflectiveOperationException | RuntimeException | LinkageError error) {
             logOnce(error);
         } finally {
             deleteInitialNames();
@@ -157,18 +159,28 @@ public class FetchedFiles implements SparkPlugin, ExecutorPlugin {
     }
 
     /** Records the directories that Spark's shutdown hooks delete, because these hooks do not run after SIGKILL. */
-    private static synchronized void recordScratch() throws IOException {
+    private static synchronized void recordScratch() throws IOException, ReflectiveOperationException {
         if (scratchRecorded) {
             return;
         }
         SparkEnv env = SparkEnv.get();
         // Each JVM has its own root directories, which contain its fetch cache.
-        List<String> directories = new ArrayList<>(Arrays.asList(Utils$.MODULE$.getOrCreateLocalRootDirs(env.conf())));
+        List<String> directories = new ArrayList<>(Arrays.asList(localRootDirectories(env.conf())));
         if (!env.blockManager().externalShuffleServiceEnabled()) {
             directories.addAll(Arrays.asList(env.blockManager().getLocalDiskDirs()));
         }
         append(SCRATCH, String.join("\0", directories) + "\0");
         scratchRecorded = true;
+    }
+
+    private static String[] localRootDirectories(SparkConf conf) throws ReflectiveOperationException {
+        // Reflection is necessary, because the parameter's type differs between Spark 3.5 and 4.3.
+        for (Method method : Utils$.class.getMethods()) {
+            if (method.getName().equals(ROOT_DIRECTORIES_METHOD)) {
+                return (String[]) method.invoke(Utils$.MODULE$, conf);
+            }
+        }
+        throw new NoSuchMethodException(ROOT_DIRECTORIES_METHOD);
     }
 
     private static void append(String name, String text) throws IOException {
