@@ -13,6 +13,7 @@ scenario:
     - verify
     - side_effect long.yml
     - side_effect
+    - side_effect ../shared/add_workers.yml
     - side_effect ../shared/gone.yml
     - destroy
 ansible:

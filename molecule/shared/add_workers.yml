@@ -1,5 +1,5 @@
 ---
-# Adds the worker ha4 to the running cluster. This must be a scenario's last step, because ha4 is not in the scenario's inventory.
+# Adds the worker ha4 to the running cluster. Only destroy.yml may follow this step, because ha4 is not in the scenario's inventory.
 # Set running_inventories if the cluster was last deployed from other inventory sources than this run's.
 
 - name: Record processes and files
