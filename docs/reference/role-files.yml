@@ -154,7 +154,7 @@ zookeeper:
   - paths: [/opt/spark-ha/zookeeper-leader-timeout.jar]
     note: "Only with `zookeeper_leader_timeout_ms`."
     task: configure.yml
-    from: [roles/zookeeper/files/leader-timeout.jar]
+    from: [roles/zookeeper/files/jvm/LeaderTimeoutAgent.java]
   - paths: [/etc/zookeeper/secrets.opts]
     task: configure.yml
     from: [roles/zookeeper/vars/main.yml:_zookeeper_options]

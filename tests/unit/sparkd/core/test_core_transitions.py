@@ -47,6 +47,7 @@ EXPECTED: dict[str, dict[str, str]] = {
     },
     "worker UNKNOWN": {
         "REGISTERED": "ALIVE", "REGISTERED_DECOMMISSIONED": "DECOMMISSIONED", "TIMED_OUT": "DEAD", "REPLACED": "DEAD", "GONE": "DEAD",
+        "HOST_LOST": "DEAD",
     },
     "worker DEAD": {"REGISTERED": "ALIVE", "REGISTERED_DECOMMISSIONED": "DECOMMISSIONED"},
     "application WAITING": {"GRANTED": "RUNNING", "FINISHED": "FINISHED", "FAILED": "FAILED", "KILLED": "KILLED"},
