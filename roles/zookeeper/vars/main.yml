@@ -36,7 +36,7 @@ _zookeeper_classpath: "{{ zookeeper_conf_dir }}:{{ _zookeeper_kind.classpath }}"
 _zookeeper_options: >-
   {{ zookeeper_java_opts | spark_ha.standalone.jvm_options(lookup('spark_ha.standalone.has_secret', 'zookeeper_java_opts')) }}
 _zookeeper_secrets_file: "{{ zookeeper_conf_dir }}/secrets.opts"
-# A Java agent enforces zookeeper_leader_timeout_ms. The unit writes the agent's option to an argument file only if a JVM can load the agent.
+# A Java agent enforces zookeeper_leader_timeout_ms. The unit writes its option to an argument file only if a JVM can load the agent.
 _zookeeper_uses_agent: "{{ cluster_option.zookeeper_leader_timeout_ms > 0 and cluster_ensemble | length > 1 }}"
 _zookeeper_agent:
   jar: /opt/spark-ha/zookeeper-leader-timeout.jar
@@ -46,7 +46,7 @@ _zookeeper_agent:
     {{ lookup('ansible.builtin.file', cluster_templates ~ '/../roles/zookeeper/files/jvm/LeaderTimeoutAgent.java',
               cluster_templates ~ '/../roles/zookeeper/files/jvm/FollowerTimeout.java') | hash('sha256') }}
 _zookeeper_agent_script: >-
-  if {java} {option} -version 2>/dev/null; then echo {option};
+  if {java} {option} -version >/dev/null 2>&1; then echo {option};
   else echo Warning: cannot load {jar}, so zookeeper_leader_timeout_ms has no effect. Run site.yml. >&2; fi > {option_file}
 # The optimizing compiler would use more than a third of a starting server's CPU time, at a higher priority than the host's jobs.
 _zookeeper_command: >-

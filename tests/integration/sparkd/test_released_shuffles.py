@@ -7,6 +7,7 @@ import time
 
 import fake_launcher
 import pytest
+from deployed_worker import scratch_dir
 from per_application_shuffle import shuffle_service
 from polling import until
 from spark_programs import MARGIN_S, home_of
@@ -26,7 +27,7 @@ ALICE = User("alice", Role.SUBMITTER, account="nobody", secret="only-for-this-te
 EXECUTORS = 4
 DISK_MB = 256
 PROGRAM = f"""\
-import sys
+import os, sys, time
 from pyspark import SparkContext
 context = SparkContext()
 mapped = context.accumulator(0)
@@ -34,19 +35,20 @@ def pair(number):
     mapped.add(1)
     return number, 1
 shuffles = []
-for _ in range({EXECUTORS}):
+for step in range(1, {EXECUTORS} + 1):
     shuffles.append(context.range(10, numSlices=1).map(pair).reduceByKey(lambda a, b: a + b, 1))
     shuffles[-1].count()
     print("shuffled", flush=True)
-    sys.stdin.readline()
+    while not os.path.exists(f"{{sys.argv[1]}}/continue-{{step}}"):
+        time.sleep(0.1)
 print("rows", context.union(shuffles).count(), "mapped", mapped.value, flush=True)
 """
 
 
 @pytest.fixture
 def scratch(tmp_path):
-    disk = tmp_path / "scratch"
-    disk.mkdir()
+    disk = scratch_dir(tmp_path / "cluster/worker-1")
+    disk.mkdir(parents=True)
     subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MB}m", "none", disk], check=True)
     yield disk
     subprocess.run(["umount", "--lazy", disk], check=True)
@@ -59,10 +61,10 @@ def submit(home, directory, cluster, port):
     properties |= {"spark.dynamicAllocation.executorIdleTimeout": "3s", "spark.shuffle.io.maxRetries": 0}
     (directory / "job.py").write_text(PROGRAM)
     options = [f"--conf={key}={value}" for key, value in properties.items()]
-    command = [home / "bin/spark-submit", "--master", cluster.master_url, *options, directory / "job.py"]
+    command = [home / "bin/spark-submit", "--master", cluster.master_url, *options, directory / "job.py", directory]
     environment = {**os.environ, "SPARK_HOME": str(home), "PYSPARK_PYTHON": sys.executable}
     with (directory / "driver.log").open("w") as log:
-        return subprocess.Popen(command, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True, bufsize=1)
+        return subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=log, text=True)
 
 
 def test_deleted_shuffle_files_cost_one_recomputation(tmp_path, scratch):
@@ -80,12 +82,12 @@ def test_deleted_shuffle_files_cost_one_recomputation(tmp_path, scratch):
             "spark.shuffle.service.enabled": "true",
             "spark.shuffle.service.port": str(port),
         }
-        environ = {**os.environ, "SPARK_HOME": str(home), "SPARK_LOCAL_DIRS": str(scratch)}
+        environ = {**os.environ, "SPARK_HOME": str(home)}
         shape = {"masters": 1, "workers": 1, "cores": 1, "memory_mb": 1100, "recovery": "filesystem", "tokens": True}
         with LocalCluster(tmp_path / "cluster", properties=properties, environ=environ, **shape) as cluster:
 
             def records():
-                return list(cluster.work_dir("worker-1").glob(".sparkd/run/app-*/released-*.json"))
+                return list(cluster.directory.glob("worker-1/work.sparkd/run/app-*/released-*.json"))
 
             job = submit(home, tmp_path, cluster, port)
             log = (tmp_path / "driver.log").read_text
@@ -94,7 +96,7 @@ def test_deleted_shuffle_files_cost_one_recomputation(tmp_path, scratch):
                     assert job.stdout.readline() == "shuffled\n", log()
                     until(lambda released=released: len(records()) == released, MARGIN_S, log)
                     if released < EXECUTORS:
-                        job.stdin.write("\n")
+                        (tmp_path / f"continue-{released}").touch()
                 assert len(list(scratch.rglob("shuffle_*.data"))) == EXECUTORS
 
                 long_ago_s = time.time() - 2 * released_shuffles.RECENT_S
@@ -103,7 +105,8 @@ def test_deleted_shuffle_files_cost_one_recomputation(tmp_path, scratch):
                 (scratch / "filler").write_bytes(bytes((DISK_MB * 2 // 3) << 20))
                 until(lambda: not records(), MARGIN_S, cluster.child("worker-1").tail)
                 assert not list(scratch.rglob("shuffle_*"))
-                output, _ = job.communicate("\n", timeout=MARGIN_S)
+                (tmp_path / f"continue-{EXECUTORS}").touch()
+                output, _ = job.communicate(timeout=MARGIN_S)
                 assert output == f"rows {10 * EXECUTORS} mapped {2 * 10 * EXECUTORS}\n", log()
             finally:
                 job.kill()
