@@ -277,6 +277,10 @@ running-work: tools-check ## Rotate secrets, restart and restore a new lab with 
 faults: tools-check ## Run five drills of drills-recommended, one rotation of running-work, and dead-host on the same lab (needs root)
 	@$(stage) "Faults-" pytest -v -s $(slowest) -m "not slow" tests/lab/faults
 
+.PHONY: pipeline-soak
+pipeline-soak: tools-check ## Count the rows of a schedule and a stream through 30 minutes of faults on a new lab (needs root): make pipeline-soak SEED=1
+	@$(stage) "Pipeline soak-" env SOAK_SEED=$(SEED) pytest -v -s tests/lab/faults/test_pipeline_soak.py
+
 .PHONY: example-upgrade
 example-upgrade: tools-check ## Upgrade the example inventory of PREVIOUS_RELEASE on a new lab while jobs run (needs root)
 	@$(stage) "Upgrade of the example-" pytest -v -s -x $(slowest) tests/lab/upgrade

@@ -15,7 +15,7 @@ import socket
 import ssl
 import time
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, cast
 
@@ -91,6 +91,7 @@ class MasterPage:
     """The status that a master reports at /json/. Memory is in MiB.
 
     The driver lists have at most LISTED_DRIVERS entries. unlisted_drivers: the number of active drivers beyond that limit.
+    schedules: the owner of each schedule, by name.
     """
 
     url: str
@@ -105,6 +106,7 @@ class MasterPage:
     active_drivers: tuple[DriverEntry, ...]
     completed_drivers: tuple[DriverEntry, ...]
     unlisted_drivers: int = 0
+    schedules: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def active_driver_count(self) -> int:
@@ -364,6 +366,7 @@ def parse_master(raw: bytes) -> MasterPage:
         active_drivers=tuple(map(_driver, active)),
         completed_drivers=tuple(map(_driver, _entries(page, "completeddrivers")[-LISTED_DRIVERS:])),
         unlisted_drivers=count - len(active),
+        schedules={_text(entry, "name"): _text(entry, "owner", "") for entry in _entries(page, "schedules")},
     )
 
 

@@ -14,12 +14,13 @@ from collections.abc import Sequence
 GROUPS: dict[str, dict[str, tuple[str, str, str]]] = {
     "jobs": {
         "submit": ("submit", "run", "submit a command, a jar or a Python program to the cluster"),
-        "list": ("manage", "listing", "list jobs, drivers, applications or workers"),
+        "list": ("manage", "listing", "list jobs, schedules, drivers, applications or workers"),
         "status": ("manage", "status", "show the status of a driver"),
         "logs": ("logs", "run", "print the output of a driver or an executor"),
         "explain": ("manage", "explain", "explain the state of a driver, worker or application"),
         "fetch": ("fetch", "run", "copy a job's result files from its worker"),
         "kill": ("manage", "kill", "kill drivers and applications"),
+        "schedule": ("schedule", "run", "show, pause, resume, delete or run a schedule"),
     },
     "cluster": {
         "check": ("check", "run", "check the cluster's health, and print each problem with its fix"),
@@ -69,7 +70,7 @@ def _unknown_command(name: str) -> str:
         closest = closest_name(name, ("--help", "--version"))
         advice = "put options after the command (see sparkd --help)"
     else:
-        closest = "list jobs" if name == "jobs" else closest_name(name, (*COMMANDS, "help", "--version"))
+        closest = f"list {name}" if name in ("jobs", "schedules") else closest_name(name, (*COMMANDS, "help", "--version"))
         advice = f"available commands: {', '.join(COMMANDS)}"
     if closest:
         advice = f"did you mean `sparkd {closest}`?"

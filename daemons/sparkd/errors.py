@@ -1,4 +1,4 @@
-"""The errors with which a master rejects a request, because it is not the leader or cannot store the request."""
+"""The errors with which a master rejects a request, for example because it is not the leader or cannot store the request."""
 
 from __future__ import annotations
 
@@ -32,3 +32,16 @@ class NotDurable(Exception):
 def repeat_advice(error: NotAlive | NotDurable) -> str:
     """Return advice to append to the error of a kill or clear request that may have taken effect. Return "" if it had no effect."""
     return " The request was interrupted and may have taken effect in part or in full. Repeat it." if error.uncertain else ""
+
+
+class ScheduleError(Exception):
+    """A request about a schedule was rejected. `status` is the HTTP status code."""
+
+    def __init__(self, status: int, message: str) -> None:
+        super().__init__(message)
+        self.status = status
+
+    @classmethod
+    def unknown(cls, name: str) -> ScheduleError:
+        """Return the error for a schedule that does not exist, or that the client may not see."""
+        return cls(404, f"The schedule {name[:80]} was not found. `sparkd list schedules` shows the names.")

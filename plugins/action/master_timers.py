@@ -36,11 +36,17 @@ class ActionModule(HostAction):
 
     def _url_files(self, wanted: list[Timer]) -> list[dict[str, str]]:
         path = self.variables["cluster_heartbeat_url_file"]
+        directory = posixpath.dirname(path)
         if HEARTBEAT_TIMER not in wanted:
-            return [{"path": posixpath.dirname(path), "state": "absent"}]
+            return [{"path": directory, "state": "absent"}]
+        cluster_url = (self.variables["monitoring_heartbeat_url"] or "").strip()
+        schedule_urls = self.variables["monitoring_schedule_heartbeats"] or {}
+        lines = "".join(f"{name} {url.strip()}\n" for name, url in schedule_urls.items())
+        schedules_file = {"secret_content": lines, "mode": "0600"} if lines else {"state": "absent"}
         return [
-            {"path": posixpath.dirname(path), "state": "directory", "mode": "0700"},
-            {"path": path, "secret_content": f"{self.variables['monitoring_heartbeat_url'].strip()}\n", "mode": "0600"},
+            {"path": directory, "state": "directory", "mode": "0700"},
+            {"path": path, "secret_content": f"{cluster_url}\n", "mode": "0600"},
+            {"path": f"{directory}/schedules", **schedules_file},
         ]
 
     def _systemctl(self, command: timers.Command) -> None:

@@ -31,6 +31,8 @@ class ActionModule(DocumentedAction):
             waited = time.monotonic() - begin
             if found.none:
                 return {"answers": answer["answers"], "waited_s": round(waited, 3)}
+            if found.schedules:  # Waiting does not end a schedule.
+                return {"failed": True, "msg": runnable(refusal(found, args["kind"]))}
             if args["drain"] and not drain:
                 what = "a leader" if found.unknown else "these to finish"
                 self._display.display(f"Would wait at most {args['timeout_s']:.0f} s for {what}: {found.text()}")

@@ -212,7 +212,9 @@ UNITS = tuple(unit for service in SERVICES.values() for unit in service.units)
 #: The units of the launcher, which are part of a worker if `has_launcher` is true. The socket is first.
 LAUNCHER_UNITS = ("spark-launcher.socket", "spark-launcher@.service", "spark_jobs.slice")
 BACKUP_TIMER = Timer("spark-backup.timer", "spark-backup.service", lambda get: as_bool(get("spark_backup_timer")) and supports_backups(get))
-HEARTBEAT_TIMER = Timer("spark-heartbeat.timer", "spark-heartbeat.service", lambda get: get("monitoring_heartbeat_url"))
+HEARTBEAT_TIMER = Timer(
+    "spark-heartbeat.timer", "spark-heartbeat.service", lambda get: get("monitoring_heartbeat_url") or get("monitoring_schedule_heartbeats")
+)
 TIMERS = (BACKUP_TIMER, HEARTBEAT_TIMER)
 TIMER_UNITS = tuple(unit for timer in TIMERS for unit in timer.units)
 SERVICE_GROUPS = tuple(dict.fromkeys(service.group for service in SERVICES.values()))

@@ -32,7 +32,7 @@ options:
     type: bool
     default: false
   accept_drivers:
-    description: Drivers may be lost.
+    description: Drivers and schedules may be lost.
     type: bool
     default: false
 author: spark-ha contributors (!UNKNOWN)
@@ -47,7 +47,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 answers:
-  description: One entry per master, with its status, apps, up to 1,000 drivers and the count of unlisted_drivers, or with an error.
+  description: One entry per master, with an error, or with its status, apps, schedules, up to 1,000 drivers and unlisted_drivers.
   type: list
   elements: dict
   returned: success
@@ -79,6 +79,7 @@ def ask(endpoint: str) -> dict[str, Any]:
         "apps": [{"id": app.id, "name": app.name, "state": app.state} for app in page.active_apps],
         "drivers": [{"id": driver.id, "state": driver.state} for driver in page.active_drivers],
         "unlisted_drivers": page.unlisted_drivers,
+        "schedules": sorted(page.schedules),
     }
 
 

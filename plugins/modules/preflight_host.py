@@ -412,11 +412,12 @@ def master(endpoint: str) -> MasterFacts:
         page = pages.read_master(endpoint, ASK_SECONDS)
     except pages.PageError:
         return {}
+    owners = {entry.id: entry.owner for entries in (page.active_apps, page.active_drivers) for entry in entries}
     return {
         "status": page.status,
         "apps": [{"id": app.id, "name": app.name, "user": app.user} for app in page.active_apps],
         "running_drivers": [driver.id for driver in page.active_drivers if driver.state == "RUNNING"],
-        "owners": {entry.id: entry.owner for entries in (page.active_apps, page.active_drivers) for entry in entries},
+        "owners": owners | {f"schedule {name}": owner for name, owner in page.schedules.items()},
     }
 
 

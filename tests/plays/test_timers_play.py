@@ -14,6 +14,7 @@ import pytest
 from ansible.parsing.vault import VaultLib, VaultSecret
 from playing import ROOT, run
 
+from sparkd.check import heartbeat
 from sparkd.config.files import secret
 from sparkd.config.values import token_key
 from sparkd.coordination import backup_directory
@@ -167,3 +168,13 @@ def test_an_administrators_timer_of_the_same_name_is_kept(master: Master) -> Non
     master.write("units/spark-backup.timer", "[Timer]\n")
     assert master.deploy({}) == []
     assert (master.units / "spark-backup.timer").exists()
+
+
+def test_the_heartbeats_of_schedules_need_no_url_for_the_cluster(master: Master) -> None:
+    encrypted = {"__ansible_vault": VaultLib().encrypt(f"{URL}\n", VaultSecret(b"opens it")).decode()}
+    master.deploy({"monitoring_schedule_heartbeats": {"nightly": encrypted}})
+    master.write("rest.key", KEY)
+    master.execute("spark-heartbeat.service", "ExecStartPre")
+    (command,) = master.settings("spark-heartbeat.service", "ExecStart")
+    assert command[1:] == ["check", "--schedule-heartbeats-file", f"{master.root}/run/schedules"]
+    assert heartbeat.read_schedule_urls(master.root / "run/schedules") == {"nightly": URL}

@@ -9,15 +9,19 @@ import socket
 import ssl
 import urllib.error
 import urllib.request
+from collections.abc import Mapping
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from urllib.parse import unquote_to_bytes, urlsplit
 
 from ..config.files import FileProblem, private
+from ..core.schedules import name_problem
 from ..shared.health import Problem, is_heartbeat_url
 from ..util.tls import client_context
 from .deadline import in_background
 
 TIMEOUT_S = 10.0
+CONCURRENT_REQUESTS = 50
 
 
 def read_url(path: Path) -> str:
@@ -28,12 +32,32 @@ def read_url(path: Path) -> str:
     return url
 
 
-def send(url: str) -> list[Problem]:
-    """Send a GET request within TIMEOUT_S. Return a problem if the request fails."""
+def read_schedule_urls(path: Path) -> dict[str, str]:
+    """Return the URL of each schedule in a file whose lines have the form NAME URL. Raises FileProblem."""
+    urls = {}
+    for number, line in enumerate(private(path).decode("utf-8-sig", errors="replace").splitlines(), 1):
+        words = line.split()
+        if not words or words[0].startswith("#"):
+            continue
+        if len(words) != 2 or name_problem(words[0]) or not is_heartbeat_url(words[1]) or words[0] in urls:
+            raise FileProblem(f"{path}, line {number}: expected the name of a further schedule, a space, and an http:// or https:// URL")
+        urls[words[0]] = words[1]
+    return urls
+
+
+def send_for_schedules(urls: Mapping[str, str]) -> list[Problem]:
+    """Request the URLs of schedules concurrently, so that a hung monitor delays no other heartbeat. Return the failures."""
+    with ThreadPoolExecutor(CONCURRENT_REQUESTS) as threads:
+        results = threads.map(lambda name: send(urls[name], f"the URL of the schedule {name}"), urls)
+        return [problem for problems in results for problem in problems]
+
+
+def send(url: str, source: str = "the URL in the file of --heartbeat-url-file") -> list[Problem]:
+    """Send a GET request within TIMEOUT_S. Return a problem if the request fails. `source` names the URL in that problem."""
     try:
         in_background(lambda: _request(url)).result(TIMEOUT_S)
     except (OSError, ValueError, http.client.HTTPException) as error:
-        fix = "check the URL in the file of --heartbeat-url-file, and that this host can reach the URL"
+        fix = f"check {source}, and that this host can reach the URL"
         return [Problem("heartbeat_failed", "", f"the heartbeat request failed: {_describe_error(error)}", fix)]
     return []
 

@@ -2,40 +2,44 @@
 
 from __future__ import annotations
 
+import argparse
+import itertools
 import time
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from pathlib import Path
 
 from ..check import heartbeat, rules
-from ..check.queries import query_cluster
+from ..check.queries import MasterReport, query_cluster
+from ..check.schedules import schedule_problems
 from ..client.rest import Client
+from ..core.schedules import name_problem
 from ..shared.expiry import DAY_S, WARNING_S
 from ..shared.health import Problem
-from .common import FAILED, add_client, create_client, parser, plain, print_json, report, seconds
+from .common import FAILED, UsageError, add_client, create_client, parser, plain, print_json, report, seconds
 
-ABOUT = "Check the leader, standbys, ZooKeeper, workers, disks, certificates, backups and crash loops."
+ABOUT = "Check the leader, standbys, ZooKeeper, workers, disks, certificates, backups, crash loops and schedules."
 EPILOG = """The command prints one line for each problem, and then exits with code 1. It needs the role viewer or operator.
+With --schedule, the owner of that schedule may also run the command.
 List all masters in --masters, because a dead master is not detected otherwise."""
 RETRY_INTERVAL_S = 1.0
 
 
 def run(argv: list[str]) -> int:
-    """Check the cluster and print the result."""
-    options = parser("check", ABOUT, EPILOG)
-    options.add_argument("--heartbeat-url-file", type=Path, metavar="FILE", help="request the URL in FILE if the check passes")
-    options.add_argument(
-        "--expiry-warning",
-        type=seconds,
-        default=WARNING_S,
-        metavar="TIME",
-        help=f"report certificates that expire within TIME (default: {WARNING_S // DAY_S}d)",
-    )
-    add_client(options)
-    args = options.parse_args(argv)
+    """Check the cluster or one schedule, and print the result."""
+    args = _parse(argv)
     url = heartbeat.read_url(args.heartbeat_url_file) if args.heartbeat_url_file else ""
-    problems, notes = _check(create_client(args), args.expiry_warning)
+    schedule_urls = heartbeat.read_schedule_urls(args.schedule_heartbeats_file) if args.schedule_heartbeats_file else {}
+    client = create_client(args)
+    masters: list[MasterReport] = []
+    if args.schedule:
+        problems = schedule_problems(args.schedule, client.schedules())
+    else:
+        problems, masters = _check(client, args.expiry_warning)
     if url and not problems:
         problems = heartbeat.send(url)
+    problems = list(dict.fromkeys([*problems, *_send_schedule_heartbeats(masters, schedule_urls)]))
+    notes = rules.find_notes(masters)
     if args.json:
         print_json({"healthy": not problems, "problems": [asdict(problem) for problem in problems], "notes": notes})
     else:
@@ -45,8 +49,37 @@ def run(argv: list[str]) -> int:
     return FAILED if problems else 0
 
 
-def _check(client: Client, expiry_warning_s: float) -> tuple[list[Problem], list[str]]:
-    """Return the problems and the notes. During a failover, repeat the check for up to --patience."""
+def _parse(argv: list[str]) -> argparse.Namespace:
+    options = parser("check", ABOUT, EPILOG)
+    schedules = options.add_mutually_exclusive_group()
+    about = "check only this schedule, which also fails if it is paused or late, or if its last run has failed"
+    schedules.add_argument("--schedule", metavar="NAME", help=about)
+    about = "also check the schedules in FILE, whose lines have the form NAME URL, and request the URL of each schedule that passes"
+    schedules.add_argument("--schedule-heartbeats-file", type=Path, metavar="FILE", help=about)
+    options.add_argument("--heartbeat-url-file", type=Path, metavar="FILE", help="request the URL in FILE if the check passes")
+    options.add_argument(
+        "--expiry-warning",
+        type=seconds,
+        default=WARNING_S,
+        metavar="TIME",
+        help=f"report certificates that expire within TIME (default: {WARNING_S // DAY_S}d)",
+    )
+    add_client(options)
+    args: argparse.Namespace = options.parse_args(argv)
+    if args.schedule is not None and (why := name_problem(args.schedule)):
+        raise UsageError(f"--schedule: {why}")
+    return args
+
+
+def _send_schedule_heartbeats(masters: Sequence[MasterReport], urls: Mapping[str, str]) -> list[Problem]:
+    """Request the URL of each schedule that has no problem. Return the other schedules' problems, and the failed requests."""
+    problems = {name: rules.find_schedule_problems(masters, name) for name in urls}
+    failures = heartbeat.send_for_schedules({name: url for name, url in urls.items() if not problems[name]})
+    return [*itertools.chain.from_iterable(problems.values()), *failures]
+
+
+def _check(client: Client, expiry_warning_s: float) -> tuple[list[Problem], list[MasterReport]]:
+    """Return the problems and the masters' reports. During a failover, repeat the check for up to --patience."""
     deadline_s = time.monotonic() + client.patience_s
     announced = False
     while True:
@@ -54,7 +87,7 @@ def _check(client: Client, expiry_warning_s: float) -> tuple[list[Problem], list
         masters = query_cluster(client)
         problems = rules.find_problems(masters, started_s, expiry_warning_s)
         if not problems or not rules.is_failing_over(masters, started_s) or time.monotonic() >= deadline_s:
-            return problems, rules.find_notes(masters)
+            return problems, masters
         if not announced:
             report(f"waiting for a possible failover to finish: {problems[0].message}")
             announced = True

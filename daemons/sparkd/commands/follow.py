@@ -157,14 +157,30 @@ def follow(
     on_end: called with the driver's final status, unless a signal has killed the driver.
     show_progress: also show the job's link, stages, duration and peak memory.
     """
+
+    def submit(client: Client, signalled: Callable[[], bool]) -> str:
+        return client.submit(description, request_id, on_existing, lambda: unused_id and signalled(), uploads)
+
+    return follow_driver(new_client, submit, request_id, float(str(description.get("grace_s") or 0)), on_end, show_progress)
+
+
+def follow_driver(
+    new_client: Callable[[], Client],
+    start: Callable[[Client, Callable[[], bool]], str],
+    request_id: str,
+    grace_s: float = 0.0,
+    on_end: Callable[[Client, Mapping[str, Any]], None] | None = None,
+    show_progress: bool = True,
+) -> int:
+    """Follow the driver whose id `start` returns, as `follow` does. The second argument of `start` reports whether a signal has arrived."""
     client = new_client()
     line = StatusLine()
-    cancellation = _Cancellation(new_client(), line, float(str(description.get("grace_s") or 0)))
+    cancellation = _Cancellation(new_client(), line, grace_s)
     driver_id = ""
     row = None
     try:
         with handling(cancellation.on_signal, signal.SIGINT, signal.SIGTERM), contextlib.suppress(_Abandoned), line.active():
-            driver_id = client.submit(description, request_id, on_existing, lambda: unused_id and bool(cancellation.number), uploads)
+            driver_id = start(client, lambda: bool(cancellation.number))
             cancellation.watch(driver_id)
             row = _stream(client, driver_id, cancellation, line, show_progress)
     except Cancelled:

@@ -17,6 +17,7 @@ LAST_JOBS = 20
 LIST_EPILOG = """examples:
   sparkd list jobs
   sparkd list jobs --user ada --state FAILED --last 100
+  sparkd list schedules
   sparkd list workers
 
 A job is a driver with its applications, or a client-mode application. `jobs` shows the running jobs, the queued jobs, and the
@@ -305,9 +306,10 @@ def kill(argv: list[str]) -> int:
 
 def _parse_listing(argv: list[str]) -> argparse.Namespace:
     """Parse and validate the arguments of `sparkd list`. Raises UsageError."""
-    options = parser("list", "List jobs with their progress, or drivers, workers and applications.", LIST_EPILOG)
+    options = parser("list", "List jobs with their progress, schedules, or drivers, workers and applications.", LIST_EPILOG)
     about = "what to list (default: all, which means workers, drivers and applications)"
-    options.add_argument("what", nargs="?", choices=("jobs", "drivers", "workers", "applications", "all"), default="all", help=about)
+    choices = ("jobs", "schedules", "drivers", "workers", "applications", "all")
+    options.add_argument("what", nargs="?", choices=choices, default="all", help=about)
     filters = _add_filters(options)
     filters.add_argument("--name", metavar="TEXT", help="select the jobs whose name or application name contains TEXT, in any case")
     filters.add_argument("--last", type=count(0), metavar="N", help=f"number of completed jobs to show (default: {LAST_JOBS})")
@@ -316,6 +318,8 @@ def _parse_listing(argv: list[str]) -> argparse.Namespace:
     args.state = _state(args)
     if (args.user or args.queue) and args.what == "workers":
         raise UsageError("--user and --queue apply only to drivers and applications.")
+    if (args.state or args.queue) and args.what == "schedules":
+        raise UsageError("--state and --queue do not apply to `sparkd list schedules`.")
     if (args.name is not None or args.last is not None) and args.what != "jobs":
         raise UsageError("--name and --last apply only to `sparkd list jobs`.")
     return args
@@ -345,6 +349,11 @@ def listing(argv: list[str]) -> int:
 
         last = LAST_JOBS if args.last is None else args.last
         job_table.show(client, job_table.JobQuery(args.name or "", args.user or "", args.queue or "", args.state, last), args.json)
+        return 0
+    if args.what == "schedules":
+        from .schedule import show_list
+
+        show_list(client, args.user or "", args.json)
         return 0
     tables = _list_entities(client, args)
     if args.json:

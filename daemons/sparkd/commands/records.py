@@ -9,6 +9,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from ..core import schedules
 from .common import Failure, UsageError, count, parser, plain, print_json, print_stderr
 from .epoch import NUMBER_MOST
 
@@ -26,7 +27,7 @@ The file contains driver submissions, including any secrets in their environment
 
 After an import, drivers and executors keep running. A driver that was unfinished in the backup may have run since the export,
 so it is UNKNOWN until its worker reports it or you run `sparkd kill --give-up`, after which the job does not run again.
-With --untouched, queued drivers stay queued."""
+Schedules are blocked until `sparkd schedule resume`. With --untouched, queued drivers stay queued, and schedules continue."""
 
 
 def run(argv: list[str]) -> int:
@@ -71,7 +72,7 @@ def run(argv: list[str]) -> int:
     settings = load_recovery(["--properties-file", args.properties_file] if args.properties_file else [], os.environ)
     from ..coordination import backup_io
     from ..coordination.backup import missing_uploads, restored_from
-    from ..uploads.store import directory_of
+    from ..uploads.store import directory_of, stored_hashes
 
     if args.what == "export":
         _export(settings, args.file, args.keep)
@@ -82,7 +83,7 @@ def run(argv: list[str]) -> int:
     before = backup_io.read(settings)
     already_restored = args.resume and restored_from(before, backup)
     outcome = ["this backup is already restored: the store is unchanged"] if already_restored else _import(settings, backup, before, args)
-    missing = missing_uploads(before if already_restored else backup, {path.name for path in directory_of(settings).glob("*")})
+    missing = missing_uploads(before if already_restored else backup, stored_hashes(directory_of(settings)))
     _show(backup, args.json, already_restored=already_restored, outcome=outcome, ignored=args.ignore_application, missing_uploads=missing)
     if not args.json:
         print("\n".join(outcome + missing))
@@ -122,6 +123,8 @@ def _import(settings: RecoverySettings, backup: Backup, before: Backup, args: ar
         backup_io.write(settings, backup, args.untouched, last_epoch, args.ignore_application)
     previous = f"{len(before.raws)} records of cluster {before.cluster_id}, no unfinished work" if before.raws else "an empty state store"
     outcome = [f"{'would replace' if args.check else 'replaced'}: {previous}{f', saved to {kept}' if kept else ''}"]
+    if not args.untouched and any(schedules.kind_of(*key) == schedules.KIND for key in backup.raws):
+        outcome.append("a restored schedule starts no run until you run `sparkd schedule resume NAME`, or submit the schedule again")
     return [*outcome, "a leader is using this state store; stop all masters before the import"] if before.led and not args.json else outcome
 
 

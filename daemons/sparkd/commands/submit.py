@@ -14,7 +14,7 @@ from ..client import submit_defaults
 from ..client.rest import Client, new_request_id
 from ..client.submit_defaults import ClusterDefaults, Properties
 from ..client.uploads import Uploads
-from . import dry_run, submit_parser
+from . import dry_run, submit_parser, submit_schedule
 from .common import FAILED, UsageError, create_client, ignoring_closed_pipe, local_time, print_json, report
 from .results import Results
 from .submit_description import describe_driver, warn
@@ -38,8 +38,12 @@ def run(argv: list[str]) -> int:
             dry_run.show(options.kind, submission["properties"], properties.sources, cluster, options.json)
             if options.kind != "command":  # The dry run of a plain command needs no cluster.
                 dry_run.check_size(create_client(options.connection), submission)
+            if options.schedule is not None:
+                submit_schedule.show_dry_run(options)
             return 0
         submission["properties"] |= submit_defaults.host_marker(properties)
+        if options.schedule is not None:
+            return submit_schedule.submit(options, submission, uploads)
         return _submit(options, submission, uploads, results)
 
 
@@ -53,6 +57,10 @@ def _read_options(argv: list[str]) -> SubmitOptions:
         options = replace(options, requirements=resolve_path(options.directory, options.requirements))
         if not Path(options.requirements).is_file():
             raise UsageError(f"--requirements {options.requirements}: there is no such file")
+    if options.schedule is not None:
+        submit_schedule.validate(options)
+    elif options.time_zone is not None:
+        raise UsageError('--time-zone requires --schedule, such as --schedule "0 2 * * *"')
     validate_job_fields(options)
     if options.kind == "command" and (options.properties_file or options.load_spark_defaults):
         raise UsageError("--properties-file and --load-spark-defaults require --jar or --py; a command does not read Spark properties")

@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..core import schedules
 from ..core.uploads import RESUBMISSION
 from ..core.values import Record
 from . import epoch as epochs
@@ -146,14 +147,18 @@ def over(kind: str, record: Record) -> bool:
 
 
 def active_ids(found: Iterable[records.Decoded]) -> list[str]:
-    """Return the ids of active drivers, applications and workers. Executors are omitted because they belong to an application."""
-    return [one.id for one in found if one.kind != "executor" and not over(one.kind, one.record)]
+    """Return the ids of schedules, and of active drivers, applications and workers. Executors belong to an application, and are omitted."""
+    return [one.id for one in found if _is_schedule(one) or (one.kind != "executor" and not over(one.kind, one.record))]
+
+
+def _is_schedule(record: records.Decoded) -> bool:
+    return schedules.kind_of(record.kind, record.id) == schedules.KIND
 
 
 def blockers(store: Backup, cluster_id: str, ignored: Collection[str] = ()) -> list[str]:
     """Return the ids of the records that prevent restoring cluster `cluster_id` into the store.
 
-    Unfinished drivers and applications block a restore. Applications whose name is in `ignored` never count, in any state.
+    Schedules, and unfinished drivers and applications, block a restore. Applications whose name is in `ignored` never count, in any state.
 
     Live workers alone do not block a restore, because workers also register with a new, empty cluster. There is one exception: the store
     already belongs to `cluster_id` and holds finished drivers or applications. That cluster is in use, and a restore would roll it back.
@@ -163,6 +168,7 @@ def blockers(store: Backup, cluster_id: str, ignored: Collection[str] = ()) -> l
         return active_ids(found)
     work = [record for record in found if record.kind in ("driver", "application")]
     work = [one for one in work if one.kind == "driver" or one.record.get("description", {}).get("name") not in ignored]
+    work += filter(_is_schedule, found)
     in_service = bool(work) and store.cluster_id == cluster_id
     return active_ids(work) or (active_ids(found) if in_service else [])
 
@@ -190,9 +196,25 @@ def _counters(raw: bytes) -> records.Decoded:
 
 
 def missing_uploads(backup: Backup, stored: Collection[str], most: int = 50) -> list[str]:
-    """Return the report on the unfinished drivers that have an upload whose hash is not in `stored`. It names up to `most` drivers."""
-    active = (one for one in backup.records() if one.kind == "driver" and not over(one.kind, one.record))
-    ids = [one.id for one in active if any(each["sha256"] not in stored for each in one.record.get("description", {}).get("uploads", ()))]
+    """Return the report on the unfinished drivers and schedules that have an upload whose hash is not in `stored`.
+
+    The report names up to `most` drivers.
+    """
+    found = backup.records()
+    active = [one for one in found if one.kind == "driver" and not over(one.kind, one.record)]
+    ids = [one.id for one in active if _lacks_uploads(one.record.get("description", {}), stored)]
+    names = [one.id.removeprefix(schedules.PREFIX) for one in found if _is_schedule(one) and _lacks_uploads(one.record, stored)]
+    report = _report_drivers(ids, most)
+    if names:
+        report.append(f"Schedules whose uploaded files are missing on this master: {', '.join(names)}. Submit these schedules again.")
+    return report
+
+
+def _lacks_uploads(record: Record, stored: Collection[str]) -> bool:
+    return any(upload["sha256"] not in stored for upload in record.get("uploads", ()))
+
+
+def _report_drivers(ids: Sequence[str], most: int) -> list[str]:
     if not ids:
         return []
     return [
@@ -214,4 +236,6 @@ def summary(backup: Backup) -> list[str]:
     lines += [
         f"{kind}s: {', '.join(f'{count} {state}' for state, count in sorted(states.items()))}" for kind, states in sorted(counts.items())
     ]
-    return lines if counts else [*lines, "no records"]
+    if names := [one.id.removeprefix(schedules.PREFIX) for one in backup.records() if _is_schedule(one)]:
+        lines.append(f"schedules: {', '.join(sorted(names))}")
+    return lines if counts or names else [*lines, "no records"]

@@ -53,7 +53,8 @@ def check_overwritable(there: Backup, stopped: bool, cluster_id: str = "", ignor
         shown = ", ".join(alive[:5]) + (f" and {len(alive) - 5} more" if len(alive) > 5 else "")
         raise RestoreRejected(
             f"the store holds an active cluster ({there.cluster_id}): {shown}. Nothing was changed. "
-            "Wait for unfinished drivers and applications, or stop them with `sparkd kill ID`. To roll back a cluster that is in service, "
+            "Wait for unfinished drivers and applications, or stop them with `sparkd kill ID`. Remove schedules with "
+            "`sparkd schedule delete NAME`. To roll back a cluster that is in service, "
             "use another state store location (spark.deploy.zookeeper.dir, spark.deploy.recoveryDirectory)"
         )
 

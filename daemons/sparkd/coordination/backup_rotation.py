@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
+from ..core import schedules
 from . import files
 from .api import CoordinationError
 from .backup import LIMIT, Backup, BadBackup, decode, encode
@@ -70,7 +71,7 @@ def _delete_old_files(new_path: Path, new: Backup, keep: int) -> list[str]:
 
 
 def _job_kinds(backup: Backup) -> set[str]:
-    return {kind for kind, _ in backup.raws} & {"driver", "application"}
+    return {schedules.kind_of(kind, name) for kind, name in backup.raws} & {"driver", "application", schedules.KIND}
 
 
 def _read(path: Path) -> Backup:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from . import explain_holders
-from .entities import DEFAULTS, DISCONNECT_TIMEOUTS, JOB_OPTIONS, OWN, UPLOADS, Worker
+from .entities import OWN, Worker
+from .features import LABELS
 from .resources import Needs, Request, counted, covers, in_words
 from .state import ClusterState
 from .values import OR
@@ -14,14 +15,6 @@ from .values import OR
 NAMED = 5
 #: Maximum length of a driver's title in an explanation or a summary. A submission can make the title hundreds of kilobytes long.
 TITLE_LENGTH = 200
-
-
-FEATURE_NAMES = {
-    UPLOADS: "uploaded files",
-    JOB_OPTIONS: "--retries, --exclusive and --grace-period",
-    DEFAULTS: "spark_inherit_defaults",
-    DISCONNECT_TIMEOUTS: "--disconnect-timeout",
-}
 
 
 def explain_capacity(cluster: ClusterState, request: Request, each: str = "") -> list[str]:
@@ -68,7 +61,7 @@ def _supports(worker: Worker, line: str) -> bool:
     """Return whether a worker meets a request's `line`: OWN for sparkd, a feature, a Spark minor version, or "" for any worker."""
     if line == OWN:
         return worker.journals
-    if line in FEATURE_NAMES:
+    if line in LABELS:
         return line in worker.info.features
     return not line or line in worker.info.spark_lines
 
@@ -76,8 +69,8 @@ def _supports(worker: Worker, line: str) -> bool:
 def _explain_incompatible(workers: list[Worker], line: str) -> str:
     if line == OWN:
         return "It is waiting for a sparkd worker. All available workers are Apache Spark Workers, which can run only jars."
-    if line in FEATURE_NAMES:
-        return f"It is waiting for a worker that supports {FEATURE_NAMES[line]}. Upgrade sparkd on the workers."
+    if line in LABELS:
+        return f"It is waiting for a worker that supports {LABELS[line]}. Upgrade sparkd on the workers."
     versions = list_versions(version for worker in workers for version in worker.info.spark_lines)
     return f"It is waiting for a worker with Spark {line}; the workers have {versions}."
 

@@ -6,7 +6,8 @@ from collections.abc import Mapping, Sequence
 
 from . import computed_executors, sizes
 from .entities import OWN, Application, Driver
-from .explain_capacity import FEATURE_NAMES, list_versions
+from .explain_capacity import list_versions
+from .features import LABELS
 from .resources import Request, in_words, times
 from .scheduling import fit
 from .scheduling.fit import IdleWorker, Job, Obstacle
@@ -54,8 +55,8 @@ def _version_problem(cluster: ClusterState, job: Job) -> str:
     request = next(process for process in unplaced if process and not any(worker.holds(process) for worker in workers))
     if request.line == OWN:
         return "The job needs a sparkd worker, but the suitable workers are Apache Spark Workers. Add a sparkd worker, or submit a jar."
-    if request.line in FEATURE_NAMES:
-        return f"The job needs a worker that supports {FEATURE_NAMES[request.line]}. Upgrade sparkd on the workers."
+    if request.line in LABELS:
+        return f"The job needs a worker that supports {LABELS[request.line]}. Upgrade sparkd on the workers."
     suitable = [worker for worker in workers if worker.holds(request._replace(line=""))]
     # A worker's `lines` also has the names of its features.
     versions = list_versions(line for worker in suitable for line in worker.lines if line[:1].isdigit())

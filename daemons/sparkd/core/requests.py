@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from .ownership import SCOPE, scoped
+from .schedules import REQUEST_PREFIX as SCHEDULE_PREFIX
 
 #: The prefix of request ids that the master generates for Spark's RPC clients, which send no request id themselves. The full form is
 #: rpc-DIGEST-MILLISECONDS: a hash of the submission, followed by the time.
@@ -14,7 +15,7 @@ class RequestIndex:
 
     def __init__(self) -> None:
         self._drivers: dict[str, str] = {}
-        # Maps "rpc-DIGEST" to the time, in ms, in the newest request id with that prefix.
+        # The request ids of RPC clients and schedules have the form STEM-TIME. This maps each stem to its newest time.
         self._latest: dict[str, int] = {}
 
     def add(self, request_id: str, driver_id: str) -> None:
@@ -35,6 +36,10 @@ class RequestIndex:
         """Return the id of the driver that this request of `owner` created."""
         return self._drivers.get(scoped(owner, request_id))
 
+    def latest_time(self, stem: str, owner: str = "") -> int | None:
+        """Return the greatest TIME among the request ids of `owner` that have the form STEM-TIME."""
+        return self._latest.get(scoped(owner, stem))
+
     def rpc_request_id(self, digest: str, now_ms: int, window_ms: int, owner: str = "") -> str:
         """Return a request id for a submission from a Spark RPC client. `digest` is a hash of the submission.
 
@@ -42,12 +47,12 @@ class RequestIndex:
         Otherwise return a new id.
         """
         stem = RPC_PREFIX + digest
-        latest_ms = self._latest.get(scoped(owner, stem))
+        latest_ms = self.latest_time(stem, owner)
         return f"{stem}-{latest_ms if latest_ms is not None and now_ms - latest_ms <= window_ms else now_ms}"
 
 
 def _split(request_id: str) -> tuple[str, int]:
-    if request_id.rpartition(SCOPE)[2].startswith(RPC_PREFIX):
+    if request_id.rpartition(SCOPE)[2].startswith((RPC_PREFIX, SCHEDULE_PREFIX)):
         stem, _, time_ms = request_id.rpartition("-")
         if time_ms.isascii() and time_ms.isdigit():
             return stem, int(time_ms)

@@ -12,6 +12,7 @@ from typing import TypeVar
 from . import ownership, waiting
 from .cluster import Cluster
 from .entities import Application, Driver, Worker
+from .schedules import Schedule
 
 E = TypeVar("E", Driver, Application)
 
@@ -63,6 +64,10 @@ class _OwnWork(Cluster):
     @property
     def completed_applications(self) -> Mapping[str, Application]:
         return self._select(self._all.completed_applications)
+
+    @property
+    def schedules(self) -> Mapping[str, Schedule]:
+        return {name: schedule for name, schedule in self._all.schedules.items() if ownership.may_read(self._client, schedule.owner)}
 
     @cached_property
     def workers(self) -> Mapping[str, Worker]:

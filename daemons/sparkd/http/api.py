@@ -12,7 +12,7 @@ GET progress?id=ID&id=ID&wait=SECONDS returns the links and the running stages o
 Errors are {"error": message, ...}. A submission gets 429 when the queue or the store is at its limit.
 POST revocations {"token"} or {"id"} or {"subject"} -> {"message", "subject", "role", "separate_users"}; GET revocations.
 uploads.py describes the routes below uploads, and submissions with files. file_relay.py describes GET drivers/<id>/files.
-monitoring/report.py describes GET health.
+monitoring/report.py describes GET health, and schedules.py the routes below schedules.
 A master that is not the leader responds with 503, its `status` and the `leader` address (or null). A failed write gets 503 with `retry`.
 After either 503, a client can safely repeat a submission that has a request_id. A submission without a request_id is safe to repeat only
 if the response has `uncertain: false`, which means that nothing was stored.
@@ -33,10 +33,13 @@ from ..config.files import FileProblem
 from ..core import uploads as upload_rules
 from ..core.cluster import Cluster
 from ..core.effects import Answer
+from ..core.ownership import folded
+from ..core.schedules import REQUEST_PREFIX
 from ..core.states import ApplicationState, MasterStatus
+from ..core.submitter import user_of
 from ..core.values import Json
 from ..core.visibility import visible
-from ..errors import NotAlive, NotDurable
+from ..errors import NotAlive, NotDurable, ScheduleError
 from ..uploads.store import directory_of
 from ..util.clock import wall_ms
 from ..util.http_headers import USER_HEADER
@@ -52,6 +55,7 @@ from .pacing import Pacer, pacer_of
 from .paging import parse_selection
 from .progress import ProgressSource, progress_of
 from .responses import BadBody, Handler, address_json, epoch_json, json_response, parse_json, read_body, stored, stored_steps
+from .schedules import ScheduleRoutes
 from .security import revocations
 from .security.access import identity_of
 from .security.auth import Authenticator
@@ -99,6 +103,13 @@ def add_master_api(app: web.Application, daemon: MasterInterface) -> None:
         ("GET", "explain/{id}", stored_steps(daemon, api.explain)),
         ("GET", "logs/{id}", api.logs),
         ("GET", "progress", api.progress),
+        ("GET", "schedules", stored_steps(daemon, api.schedules.list)),
+        ("GET", "schedules/{name}", stored(daemon, api.schedules.show)),
+        ("PUT", "schedules/{name}", api.schedules.deploy),
+        ("DELETE", "schedules/{name}", api.schedules.delete),
+        ("POST", "schedules/{name}/pause", api.schedules.pause),
+        ("POST", "schedules/{name}/resume", api.schedules.resume),
+        ("POST", "schedules/{name}/runs", api.schedules.run),
         ("POST", "revocations", api.revoke),
         ("GET", "revocations", stored(daemon, api.revocations)),
         ("GET", "uploads", api.upload_limits),
@@ -127,6 +138,8 @@ def _guarded(daemon: MasterInterface, handler: Handler) -> Handler:
             return json_response({"error": str(refusal), "retry": True, "uncertain": refusal.uncertain}, 503, {"Retry-After": "1"})
         except BadBody as refusal:
             return error(str(refusal), refusal.status)
+        except ScheduleError as refusal:
+            return error(str(refusal), refusal.status, schedule=request.match_info["name"])
         except BadDescription as refusal:
             return error(str(refusal), 400)
 
@@ -151,6 +164,7 @@ class _Api:
         self._pacer = pacer
         self._progress = progress
         self.uploads = Uploads(daemon)
+        self.schedules = ScheduleRoutes(daemon, self.uploads, self._body)
         self._files = FileRelay(daemon.settings)
         self._long_polls = log_relay.long_poll_slots(daemon.settings.rest.max_connections)
 
@@ -174,6 +188,8 @@ class _Api:
         request_id = body.get("request_id", "")
         if not isinstance(request_id, str) or len(request_id) > REQUEST_ID_LIMIT or not request_id.isprintable():
             raise BadBody(400, f"request_id: must be a string of at most {REQUEST_ID_LIMIT} printable characters")
+        if request_id.startswith(REQUEST_PREFIX):
+            raise BadBody(400, f"request_id: the prefix {REQUEST_PREFIX} is reserved for the runs of schedules; choose another id")
         claimed = unquote(request.headers.get(USER_HEADER, ""))
         description = scope.submitted(self.daemon, request, parse_description(body.get("description")), claimed)
         if description.uploads and self.cluster().requests.get(request_id, description.owner) is None:
@@ -310,7 +326,13 @@ class _Api:
             result = "accepted"
         finally:
             audit.record("revoke", f"{revocation.kind}:{revocation.name}", result)
-        return json_response(response | {"separate_users": self.daemon.settings.separate_users})
+        schedules = self._schedules_of(revocation.name) if revocation.kind == "subject" else []
+        return json_response(response | {"separate_users": self.daemon.settings.separate_users, "schedules": schedules})
+
+    def _schedules_of(self, subject: str) -> list[str]:
+        """Return the names of the schedules that a subject owns or has submitted. A revocation does not stop them."""
+        schedules = self.cluster().schedules.values()
+        return sorted(one.name for one in schedules if folded(subject) in (folded(one.owner), folded(user_of(one.submitted_by))))
 
     def revocations(self, _: web.Request) -> web.Response:
         listed = sorted((one for one in self.cluster().revocations.values() if one.kind in ("token", "subject")), key=lambda one: one.at_ms)

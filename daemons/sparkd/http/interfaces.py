@@ -14,6 +14,7 @@ from ..coordination.api import MasterAddress, SetAside
 from ..core.effects import Answer
 from ..core.events import Event
 from ..core.revocations import Revocation
+from ..core.schedules import Schedule
 from ..core.states import MasterStatus
 from ..core.values import DriverDescription, Epoch, ProcessReport
 from ..errors import NotAlive as NotAlive  # Re-exported for callers of these interfaces.
@@ -23,6 +24,7 @@ from ..settings import MasterSettings, WorkerSettings
 
 if TYPE_CHECKING:
     from ..core.cluster import Cluster
+    from ..schedules.status import FileCopies, Status
 
 T = TypeVar("T")
 
@@ -56,11 +58,27 @@ async def once_stored(daemon: ClusterSource, make: Callable[[], T]) -> T:
             return answer
 
 
+class SchedulesInterface(Protocol):
+    """The operations on schedules. master/schedules.py documents them."""
+
+    file_copies: FileCopies
+
+    def status(self, name: str) -> Status: ...
+    def validate(self, requested: Schedule) -> str: ...
+    async def deploy(self, requested: Schedule) -> tuple[Status, str]: ...
+    async def pause(self, name: str) -> Status: ...
+    async def resume(self, name: str) -> tuple[Status, str]: ...
+    async def delete(self, name: str) -> None: ...
+    async def run(self, name: str, time: str, request_id: str) -> tuple[Answer, str]: ...
+
+
 class MasterInterface(ClusterSource, Protocol):
     """The master operations that the web UI and the APIs use."""
 
     settings: MasterSettings
 
+    @property
+    def schedules(self) -> SchedulesInterface: ...
     def status(self) -> MasterStatus: ...
     def address(self) -> MasterAddress: ...
     def leader(self) -> MasterAddress | None: ...

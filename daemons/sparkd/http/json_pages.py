@@ -76,16 +76,21 @@ def _read_at_once(cluster: Cluster) -> Steps[Mapping[str, object]]:
 
 
 def _read_full(cluster: Cluster) -> Steps[Mapping[str, object]]:
-    return single_step(lambda: json_fields(cluster, cluster.last_event_ms) | _queues(cluster))
+    return single_step(lambda: json_fields(cluster, cluster.last_event_ms) | _extensions(cluster))
 
 
 def _read_summary(cluster: Cluster) -> Steps[Mapping[str, object]]:
-    return single_step(lambda: summary_fields(cluster, cluster.last_event_ms, _summary_drivers(cluster), SUMMARY_ROWS) | _queues(cluster))
+    return single_step(
+        lambda: summary_fields(cluster, cluster.last_event_ms, _summary_drivers(cluster), SUMMARY_ROWS) | _extensions(cluster)
+    )
 
 
-def _queues(cluster: Cluster) -> dict[str, object]:
-    """Return the field `queues`, a sparkd extension that exists only if queues are configured."""
-    return {"queues": views.queues(cluster)} if cluster.policy.queues else {}
+def _extensions(cluster: Cluster) -> dict[str, object]:
+    """Return sparkd's fields `queues` and `schedules`, each only if the cluster has any."""
+    fields: dict[str, object] = {"queues": views.queues(cluster)} if cluster.policy.queues else {}
+    if schedules := cluster.schedules:
+        fields["schedules"] = [{"name": name, "owner": schedule.owner} for name, schedule in schedules.items()]
+    return fields
 
 
 def _summary_drivers(cluster: Cluster) -> list[Driver]:

@@ -10,7 +10,8 @@ from dataclasses import replace
 
 from ..config import driver_properties
 from ..config.supplied_secrets import fingerprint
-from ..core.entities import DEFAULTS, Worker
+from ..core.entities import Worker
+from ..core.features import DEFAULTS
 from ..core.states import WorkerState
 from ..core.values import DriverDescription, WorkerInfo
 from ..processes.launching.security import UI_TLS_PREFIX

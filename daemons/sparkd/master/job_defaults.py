@@ -7,7 +7,8 @@ from pathlib import Path
 
 from ..config.files import FileProblem
 from ..config.sources import property_file
-from ..core.entities import DEFAULTS, Worker
+from ..core.entities import Worker
+from ..core.features import DEFAULTS
 from ..core.values import DriverDescription
 from ..http.interfaces import JobDefaults
 from ..shared.secret_keys import is_secret

@@ -19,11 +19,17 @@ SHARE = 0.25
 MIN_BYTES = 64 * 1024
 
 
+def share_of(settings: UploadSettings) -> int:
+    """Return the bytes that one user's files may fill."""
+    return max(settings.max_job_bytes, int(settings.max_store_bytes * SHARE))
+
+
 class Claims:
     """The files of each owner, as mappings of hashes to sizes. The owner "" may use every file and has no limit."""
 
     def __init__(self, settings: UploadSettings, clock: Callable[[], float] = time.monotonic) -> None:
-        self._limit, self._clock = max(settings.max_job_bytes, int(settings.max_store_bytes * SHARE)), clock
+        self._limit = share_of(settings)
+        self._clock = clock
         self._files: dict[str, dict[str, tuple[int, float]]] = {}  # The size and the time of the last use, by owner and hash.
 
     def add(self, owner: str, files: Mapping[str, int]) -> None:

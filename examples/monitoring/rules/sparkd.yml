@@ -237,6 +237,15 @@ groups:
             24 hours after the failure. Pass the driver's id to `sparkd status` to see the cause.
           command: sparkd list drivers
 
+      # Only the leader reports this gauge. The range keeps the alert firing during a failover.
+      - alert: SparkScheduleUnhealthy
+        expr: max by (cluster, name, owner) (max_over_time(sparkd_schedule_healthy[5m])) == 0
+        labels: {severity: warning}
+        annotations:
+          summary: The schedule {{ $labels.name }} of the Spark cluster {{ $labels.cluster }} is not healthy
+          meaning: The schedule is paused, blocked or late, lacks its files, or its last run has failed. Its output may be outdated.
+          command: sparkd list schedules
+
       - alert: SparkDriverUnknown
         expr: max by (cluster) (sparkd_drivers{state="UNKNOWN"}) > 0
         for: 10m

@@ -22,6 +22,7 @@ KNOWN_GROUPS = catalogue.GROUPS
 NOT_SHOWN = "(not shown)"
 #: This variable is a secret, although neither its name nor its format shows that.
 HEARTBEAT_URL = "monitoring_heartbeat_url"
+SCHEDULE_HEARTBEATS = "monitoring_schedule_heartbeats"
 
 #: A name within this edit distance of a known name is considered a typo.
 MAX_EDITS = 2
@@ -158,7 +159,7 @@ class Inventory:
 
 def show(variable: str, value: Any) -> str:
     """Format a value for a message as truncated JSON. Secrets are hidden."""
-    if meant_by(variable, [HEARTBEAT_URL]):
+    if meant_by(variable, [HEARTBEAT_URL, SCHEDULE_HEARTBEATS]):
         return NOT_SHOWN
     try:
         text = json.dumps(value, ensure_ascii=False)

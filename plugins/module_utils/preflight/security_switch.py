@@ -168,10 +168,10 @@ def _left_over(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
         yield Problem(hosts, "certificates_web_ca", NOT_SHOWN, problem, "supply a new CA, unless this one is new.", warning=True)
     masters = [found["master"] for found in facts.values() if found["master"]]
     work = {item for master in masters for item, owner in master["owners"].items() if not owner}
-    drivers = sorted(item for item in work if item.startswith("driver"))
+    drivers = sorted(item for item in work if item.startswith(("driver", "schedule ")))
     if drivers and (hosts := tuple(host for host, one in wanted.items() if not one["shared"])):
-        problem = f"The drivers {applications.names(drivers)} have no owner, and cannot start without the user shared."
-        yield Problem(hosts, "spark_shared_secret_enabled", "false", problem, "set it to true until they have finished.", warning=True)
+        problem = f"This work has no owner, and cannot start without the user shared: {applications.names(drivers)}."
+        yield Problem(hosts, "spark_shared_secret_enabled", "false", problem, "set it to true until that work has ended.", warning=True)
 
 
 def _combined(switch: Switch, needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:

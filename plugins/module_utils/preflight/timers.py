@@ -2,11 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import supports_backups
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import HEARTBEAT_URL, NOT_SHOWN, Inventory, Problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import (
+    HEARTBEAT_URL,
+    NOT_SHOWN,
+    SCHEDULE_HEARTBEATS,
+    Inventory,
+    Problem,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.schedules import name_problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import is_heartbeat_url
 
 
@@ -21,18 +28,34 @@ def check_backup(inventory: Inventory) -> Iterator[Problem]:
 
 def check_heartbeat(inventory: Inventory) -> Iterator[Problem]:
     """Reject a heartbeat URL that is malformed, or that no master would request."""
-    configured = tuple(host for host in inventory.cluster_hosts() if inventory.get(host, HEARTBEAT_URL))
-    masters = [host for host in configured if host in inventory.members("spark_masters")]
-    if configured and not masters:
-        problem = "Only masters send heartbeats, and the variable is set for none of them."
-        yield Problem(configured, HEARTBEAT_URL, NOT_SHOWN, problem, "move it to group_vars/all.")
-    for url, hosts in inventory.by_value(HEARTBEAT_URL, masters):
-        if not is_heartbeat_url(str(url).strip()):
-            problem = "The value must be an http:// or https:// URL without spaces or non-ASCII characters."
-            yield Problem(hosts, HEARTBEAT_URL, NOT_SHOWN, problem, "use the form https://HOST/PATH, and percent-encode other characters.")
-        if inventory.get(hosts[0], "spark_daemons") != "sparkd":
-            problem = "The Apache daemons send no heartbeats."
-            yield Problem(hosts, HEARTBEAT_URL, NOT_SHOWN, problem, "remove the variable, or use spark_daemons: sparkd.")
-        elif not all(as_bool(inventory.get(host, "spark_rest_enabled", True)) for host in inventory.members("spark_masters")):
-            problem = "The check before each heartbeat needs the REST API of every master."
-            yield Problem(hosts, HEARTBEAT_URL, NOT_SHOWN, problem, "set spark_rest_enabled: true, or remove the variable.")
+    for variable, check_value in ((HEARTBEAT_URL, _check_url), (SCHEDULE_HEARTBEATS, _check_schedules)):
+        configured = tuple(host for host in inventory.cluster_hosts() if inventory.get(host, variable))
+        masters = [host for host in configured if host in inventory.members("spark_masters")]
+        if configured and not masters:
+            problem = "Only masters send heartbeats, and the variable is set for none of them."
+            yield Problem(configured, variable, NOT_SHOWN, problem, "move it to group_vars/all.")
+        for value, hosts in inventory.by_value(variable, masters):
+            for problem, fix in (*check_value(value), *_check_daemons(inventory, hosts[0])):
+                yield Problem(hosts, variable, NOT_SHOWN, problem, fix)
+
+
+def _check_url(url: object, subject: str = "The value") -> Iterator[tuple[str, str]]:
+    if not is_heartbeat_url(str(url).strip()):
+        problem = f"{subject} must be an http:// or https:// URL without spaces or non-ASCII characters."
+        yield problem, "use the form https://HOST/PATH, and percent-encode other characters."
+
+
+def _check_schedules(urls: object) -> Iterator[tuple[str, str]]:
+    # An invalid name is not shown, because it may be a URL.
+    if not isinstance(urls, Mapping) or any(name_problem(str(name)) for name in urls):
+        yield "The value must map the names of schedules to URLs.", "use the form {nightly: https://HOST/PATH}."
+        return
+    for name, url in urls.items():
+        yield from _check_url(url, f"The value of {name}")
+
+
+def _check_daemons(inventory: Inventory, master: str) -> Iterator[tuple[str, str]]:
+    if inventory.get(master, "spark_daemons") != "sparkd":
+        yield "The Apache daemons send no heartbeats.", "remove the variable, or use spark_daemons: sparkd."
+    elif not all(as_bool(inventory.get(host, "spark_rest_enabled", True)) for host in inventory.members("spark_masters")):
+        yield "The check before each heartbeat needs the REST API of every master.", "set spark_rest_enabled: true, or remove the variable."

@@ -15,17 +15,18 @@ NAMES = 8
 
 @dataclass(frozen=True)
 class Work:
-    """The applications and drivers that a migration would lose. If no leader responded, ``unknown`` has the reason."""
+    """The applications, drivers and schedules that a migration would lose. If no leader responded, ``unknown`` has the reason."""
 
     applications: tuple[str, ...] = ()
     drivers: tuple[str, ...] = ()
     unknown: str = ""
     unlisted_drivers: int = 0
+    schedules: tuple[str, ...] = ()
 
     @property
     def none(self) -> bool:
         """Whether the migration would lose nothing."""
-        return not (self.applications or self.drivers or self.unknown)
+        return not (self.applications or self.drivers or self.schedules or self.unknown)
 
     def text(self) -> str:
         """Return a human-readable list of the applications and drivers."""
@@ -54,7 +55,8 @@ def work(answers: Sequence[Mapping[str, Any]], accept_applications: bool = False
     apps = tuple(f"{app['id']} ({app['name']}, {app['state']})" for leader in leaders for app in leader["apps"])
     drivers = tuple(f"{driver['id']} ({driver['state']})" for leader in leaders for driver in leader["drivers"])
     unlisted = 0 if accept_drivers else sum(leader.get("unlisted_drivers", 0) for leader in leaders)
-    return Work(() if accept_applications else apps, () if accept_drivers else drivers, unlisted_drivers=unlisted)
+    schedules = () if accept_drivers else tuple(name for leader in leaders for name in leader.get("schedules", ()))
+    return Work(() if accept_applications else apps, () if accept_drivers else drivers, unlisted_drivers=unlisted, schedules=schedules)
 
 
 def refusal(found: Work, kind: str) -> str:
@@ -63,6 +65,11 @@ def refusal(found: Work, kind: str) -> str:
         return (
             f"The {kind} daemons were not stopped: {found.unknown}. Start the masters (playbooks/start.yml, with spark_daemons set "
             "to the running implementation), or add -e accept_application_loss=true -e accept_driver_loss=true"
+        )
+    if found.schedules:
+        return (
+            f"The {kind} daemons were not stopped: switching the daemon implementation would lose the schedules "
+            f"{', '.join(found.schedules)}. Delete them with `sparkd schedule delete NAME`, or add -e accept_driver_loss=true"
         )
     ways = [
         *(["-e accept_application_loss=true kills the applications"] if found.applications else []),

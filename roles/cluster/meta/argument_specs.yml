@@ -383,6 +383,11 @@ argument_specs:
           Secret URL that each master requests every 5 minutes while `sparkd check` passes. Needs sparkd and its REST API.
         type: str
         default: ""
+      monitoring_schedule_heartbeats:
+        description: >-
+          Maps the names of schedules to secret URLs. Each master requests a URL every 5 minutes while `sparkd check --schedule NAME`
+          passes.
+        type: dict
       spark_zookeeper_dir:
         description: >-
           ZooKeeper path for the masters' state in mode ZOOKEEPER. Defaults to /sparkd with sparkd and to /spark with Apache's daemons. Sets

@@ -1,10 +1,20 @@
 ---
-# Records are not copied to the new state store, so queued drivers would be lost.
+# Records are not copied to the new state store, so queued drivers and schedules would be lost.
 - name: Verify that the leader lists no drivers
   ansible.builtin.import_tasks: look.yml
   vars:
     # look.yml checks for drivers when the next master is Apache's. Moving the state store also loses drivers, so force that check.
     _spark_master_next: apache
+
+- name: Verify that the leader lists no schedules
+  ansible.builtin.assert:
+    that: cluster_option.accept_driver_loss or __spark_master.schedules | default([]) | length == 0
+    quiet: true
+    fail_msg: >-
+      Moving the state store to {{ cluster_place.identity }} would lose the schedules
+      {{ __spark_master.schedules | default([]) | join(', ') }}. No master was stopped, but the configuration already names the new
+      location. Restore the previous value and run the playbook again before a master restarts, or add -e accept_driver_loss=true and
+      submit the schedules again afterwards.
 
 # Test access before any master stops. The new location may contain znodes that were created with another secret and are unreadable.
 - name: Open the new state store

@@ -1,4 +1,4 @@
-"""A loopback HTTP server that records webhooks and heartbeats."""
+"""A local HTTP server that records webhooks and heartbeats."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
 @contextmanager
-def receiving() -> Iterator[tuple[str, list[bytes]]]:
+def receiving(address: str = "127.0.0.1") -> Iterator[tuple[str, list[bytes]]]:
     """Yield the server's URL, and the list to which it appends each request's body."""
     bodies: list[bytes] = []
 
@@ -22,9 +22,9 @@ def receiving() -> Iterator[tuple[str, list[bytes]]]:
         def do_GET(self) -> None:
             self.do_POST()
 
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+    with ThreadingHTTPServer((address, 0), Handler) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
-            yield f"http://127.0.0.1:{server.server_port}/ping?key=a&status=up", bodies
+            yield f"http://{address}:{server.server_port}/ping?key=a&status=up", bodies
         finally:
             server.shutdown()

@@ -1,61 +1,61 @@
-"""The nightly script and the crontab line of docs/streams.md run unchanged, against real daemons and Spark."""
+"""The commands of the nightly job in docs/streams.md run unchanged, against real daemons and Spark."""
 
 from __future__ import annotations
 
 import os
 import re
-import shutil
 import subprocess
 import sys
 import textwrap
 from pathlib import Path
 
-import pytest
 from http_receiver import receiving
 from project import ROOT
 from pyspark_apps import spark_home
 
 from sparkd.up import LocalCluster
 
-MANUAL = (ROOT / "docs/streams.md").read_text()
+SECTION = (ROOT / "docs/streams.md").read_text().partition("## Schedule a nightly job")[2]
 FAILING_DAY = "2000-01-01"
 PROPERTIES = {"spark.sparkd.uploads.minFreeSpace": "1m"}
+PYPROJECT = '[project]\nname = "shop"\nversion = "1"\nrequires-python = ">=3.11"\n'
+PROGRAM = f"""import os, sys
+print(*sys.argv[1:], os.environ["SPARKD_SCHEDULE"], os.environ["SPARKD_SCHEDULED_TIME"])
+sys.exit(7 if sys.argv[2] == "{FAILING_DAY}" else 0)
+"""
 
 
-def write_home(home: Path, cluster: LocalCluster, url: str) -> None:
-    """Create the files that the recipe's steps describe."""
-    host, port = cluster.rest[0]
-    files = {
-        "nightly.sh": textwrap.dedent(re.findall(r"(?s)```bash\n(.*?)```", MANUAL)[0]),
-        "nightly.url": f"{url}\n",
-        "bundle/env.sh": f"export SPARKD_MASTERS={host}:{port}\n",
-        "shop/load.py": f"import sys\nsys.exit(7 if sys.argv[1:] == ['--day', '{FAILING_DAY}'] else 0)\n",
-    }
-    for name, text in files.items():
-        (home / name).parent.mkdir(parents=True, exist_ok=True)
-        (home / name).write_text(text)
-    (home / "sparkd-venv").symlink_to(sys.prefix)
-
-
-def test_only_a_successful_run_requests_the_heartbeat_url(tmp_path: Path) -> None:
-    if not shutil.which("curl"):
-        pytest.skip("no curl: scripts/bootstrap --dev installs it")
-    home = tmp_path / "home"
-
-    def run(command: str) -> subprocess.CompletedProcess[str]:
-        environ = {"HOME": str(home), "PATH": os.environ["PATH"]}
-        return subprocess.run(["sh", "-c", command], env=environ, capture_output=True, text=True, timeout=300, check=False)
-
+def test_the_recipe_creates_a_schedule_that_runs_the_project(tmp_path: Path) -> None:
+    project = tmp_path / "shop"
+    for name, text in {"pyproject.toml": PYPROJECT, "shop/__init__.py": "", "shop/daily.py": PROGRAM}.items():
+        (project / name).parent.mkdir(parents=True, exist_ok=True)
+        (project / name).write_text(text)
+    create, test = (textwrap.dedent(block) for block in re.findall(r"(?s)```sh\n(.*?)```", SECTION)[:2])
     daemon_environ = {**os.environ, "SPARK_HOME": str(spark_home(tmp_path / "spark")), "PYSPARK_PYTHON": sys.executable}
     with (
         LocalCluster(tmp_path / "cluster", masters=1, workers=1, recovery="none", properties=PROPERTIES, environ=daemon_environ) as cluster,
         receiving() as (url, heartbeats),
     ):
-        write_home(home, cluster, url)
-        failed = run(f"bash ~/nightly.sh {FAILING_DAY} 2")
-        assert (failed.returncode, len(heartbeats)) == (7, 0), failed.stderr
+        host, port = cluster.rest[0]
+        environ = os.environ | {"SPARKD_MASTERS": f"{host}:{port}", "XDG_CACHE_HOME": str(tmp_path / "cache")}
+        environ["PATH"] = f"{Path(sys.executable).parent}:{environ['PATH']}"
 
-        (cron_command,) = re.findall(r"0 2 \* \* \* (.+)", MANUAL)
-        mail = run(cron_command).stdout
-        assert (mail, len(heartbeats)) == ("", 1), (home / "nightly.log").read_text()
-        assert [driver["state"] for driver in cluster.client().drivers()] == ["FAILED", "FINISHED"]
+        def run(command: str, code: int = 0) -> str:
+            done = subprocess.run(["sh", "-c", command], cwd=project, env=environ, capture_output=True, text=True, timeout=300, check=False)
+            assert done.returncode == code, done.stderr
+            return done.stdout
+
+        assert "The schedule nightly was created" in run(create)
+        run("sparkd schedule pause nightly")  # The test may run at 02:00.
+        assert re.fullmatch(r"--day (\S+) nightly \1T0[23]:00:00\+0[12]:00\n", run(test))
+        assert "It stays paused" in run(create.replace("--retries 2", "--retries 0"))
+        assert run(f"sparkd schedule run nightly --for {FAILING_DAY} --follow", 7).endswith(f"{FAILING_DAY}T02:00:00+01:00\n")
+        assert [one["state"] for one in cluster.client().schedule("nightly")["runs"]] == ["FAILED", "FINISHED"]
+
+        (tmp_path / "url").touch(0o600)
+        (tmp_path / "url").write_text(url)
+        check = f"sparkd check --schedule nightly --heartbeat-url-file {tmp_path}/url"
+        assert "paused" in run(check, 1) and not heartbeats
+        run("sparkd schedule resume nightly")
+        run(check)
+        assert len(heartbeats) == 1

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import os
 import re
 import shutil
@@ -18,6 +19,7 @@ import pytest
 from aiohttp import web
 from cluster_helpers import leading
 from playwright.sync_api import BrowserContext, Page, expect, sync_playwright
+from schedule_world import World
 from secure_web import PASSWORDS, SecureWeb
 from ui_harness import STAGE, FakeMaster, FakeStatusApi, FakeWorker, Served, UiHarness, busy_cluster, serve, shared_cluster, spark_cluster
 
@@ -646,3 +648,31 @@ def test_login_logout_and_revocation_through_a_failover(browser: BrowserContext,
             assert cli.run(["revoke", "--subject", "otto", *options]) == 0
             expect(otto.get_by_role("button", name="Log in")).to_be_visible()  # The open page notices it without a click.
             log_in(otto, "otto")
+
+
+@pytest.mark.parametrize("width", [1280, 360])
+def test_the_table_of_schedules_follows_the_runs_and_links_to_them(page: Page, tmp_path, monkeypatch, width: int) -> None:
+    page.set_viewport_size({"width": width, "height": 740})
+    with contextlib.closing(World(tmp_path, monkeypatch)) as world:
+        world.start()
+        world.deploy("0 3 * * *", zone="Europe/Berlin")
+        world.deploy(name="waiting", exclusive="<b>held</b>")
+        world.client().submit({"kind": "command", "argv": ["true"], "exclusive": "<b>held</b>"}, "holder")
+        page.goto(world.leader.address().web_ui)
+        table = page.get_by_role("table", name="Schedules")
+        nightly = table.get_by_role("row").filter(has_text="nightly")
+        expect(nightly).to_contain_text(re.compile(r"ACTIVE.*0 3 \* \* \*.*Europe/Berlin.*2027-01-01 03:00 \+01:00.*no runs", re.DOTALL))
+        mark(page)
+
+        world.at("02:00")
+        world.finish("FAILED", name="nightly")
+        expect(nightly).to_contain_text(re.compile(r"2027-01-02 03:00.*FAILED", re.DOTALL))
+        expect(table).to_contain_text("the exclusive name <b>held</b> is in use")
+        assert is_marked(page) and not low_contrast_text(page)
+        assert page.evaluate("document.documentElement.scrollWidth") <= width
+
+        nightly.get_by_role("link", name="nightly").click()
+        expect(page.get_by_role("main")).to_contain_text("sparkd schedule run nightly --for 2027-01-01T03:00:00+01:00")
+        assert not low_contrast_text(page) and page.evaluate("document.documentElement.scrollWidth") <= width
+        page.get_by_role("table", name="Runs").get_by_role("link", name="FAILED").click()
+        expect(page.locator(".facts dd").first).to_have_text(world.drivers()[-1].id)

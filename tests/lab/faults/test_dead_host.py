@@ -2,8 +2,6 @@
 
 import contextlib
 import json
-import re
-import subprocess
 import time
 from pathlib import Path
 
@@ -15,7 +13,18 @@ PROJECT = Path(__file__).with_name("project")
 VICTIM, SURVIVORS = "spark-a", ("spark-b", "spark-c")
 DISCONNECT_TIMEOUT_S = 120
 SMALL = ["--executor-cores", "1", "--total-executor-cores", "1", "--working-dir", "."]
-NIGHTLY = ["--follow", "--exclusive", "nightly", "--retries", "2", "--timeout", "3h", "--disconnect-timeout", f"{DISCONNECT_TIMEOUT_S}s"]
+NIGHTLY = [
+    "--schedule",
+    "* * * * *",
+    "--name",
+    "nightly",
+    "--retries",
+    "2",
+    "--timeout",
+    "3h",
+    "--disconnect-timeout",
+    f"{DISCONNECT_TIMEOUT_S}s",
+]
 STREAM = ["--supervise", "--exclusive", "orders", "--replace", "--grace-period", "60s", "--queue", "streams"]
 STREAM += ["--conf", "spark.dynamicAllocation.enabled=false"]
 VARIABLES = {
@@ -84,7 +93,7 @@ def count_executors(lab, host):
 
 
 def start_both_drivers_on_one_host(lab):
-    """Return the ids of the stream and the batch, and the process that follows the batch.
+    """Return the ids of the stream and of the scheduled batch.
 
     The stream's executor runs on another host, because the next attempt then also waits for that executor's exit.
     """
@@ -97,9 +106,9 @@ def start_both_drivers_on_one_host(lab):
     hold_file = lab.shared_directory("orders") / "hold"
     hold_file.touch()
     stream = deploy_stream(lab, 1)
-    command = submit_command(lab, [*NIGHTLY, "--request-id", "night-1"], "load.py", "night-1", "stall")
-    follower = subprocess.Popen(command, cwd=PROJECT, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
-    batch = next(match[0] for line in follower.stderr if (match := re.search(r"driver-[\d-]+", line)))
+    run(*submit_command(lab, NIGHTLY, "load.py", "night-1", "stall"), cwd=PROJECT)
+    batch = until(lambda: lab.client.schedule("nightly")["last_run"], "the first occurrence")["driver_id"]
+    lab.client.pause_schedule("nightly")
     until((lab.shared / "night-1/stalled").exists, "the batch to write")
     for host in SURVIVORS:
         lab.on_host(host, "systemctl start spark-worker")
@@ -107,39 +116,36 @@ def start_both_drivers_on_one_host(lab):
     hold_file.unlink()
     until(lambda: stream_rows(lab), "the stream to write")
     assert any(count_executors(lab, host) for host in SURVIVORS)
-    return stream, batch, follower
+    return stream, batch
 
 
 @pytest.mark.lab_last
 def test_both_recipes_recover_without_a_manual_step(lab, faults_in_effect):
-    stream, batch, follower = start_both_drivers_on_one_host(lab)
-    with follower:
-        try:
-            # A restart replaces the directory below /run through which the worker postpones the disconnect timeout.
-            lab.on_host(VICTIM, "systemctl restart spark-worker")
-            time.sleep(DISCONNECT_TIMEOUT_S + 10)
-            for driver in map(lab.client.driver, (stream, batch)):
-                assert (driver["state"], driver["attempt"], lab.host_at(driver["worker_address"])) == ("RUNNING", 1, VICTIM)
-            assert lab.leader() == VICTIM
+    stream, batch = start_both_drivers_on_one_host(lab)
+    # A restart replaces the directory below /run through which the worker postpones the disconnect timeout.
+    lab.on_host(VICTIM, "systemctl restart spark-worker")
+    time.sleep(DISCONNECT_TIMEOUT_S + 10)
+    for driver in map(lab.client.driver, (stream, batch)):
+        assert (driver["state"], driver["attempt"], lab.host_at(driver["worker_address"])) == ("RUNNING", 1, VICTIM)
+    assert lab.leader() == VICTIM
 
-            cut = faults_in_effect.enter_context(faults.power_cut(lab, VICTIM))
-            until(lambda: lab.leader() != VICTIM, "a new leader")
-            detection = {"a client reached the new leader": time.time()}
-            until(lambda: worker_state(lab, VICTIM) == "DEAD", "the loss of the worker")
-            detection["the worker was DEAD"] = time.time()
-            rows_before = len(stream_rows(lab))
-            until(lambda: len(stream_rows(lab)) > rows_before, "the stream to continue")
-            print_pause(lab, "The stream after the power cut:", cut, stream, "orders", detection | {"new rows were committed": time.time()})
+    cut = faults_in_effect.enter_context(faults.power_cut(lab, VICTIM))
+    until(lambda: lab.leader() != VICTIM, "a new leader")
+    detection = {"a client reached the new leader": time.time()}
+    until(lambda: worker_state(lab, VICTIM) == "DEAD", "the loss of the worker")
+    detection["the worker was DEAD"] = time.time()
+    rows_before = len(stream_rows(lab))
+    until(lambda: len(stream_rows(lab)) > rows_before, "the stream to continue")
+    print_pause(lab, "The stream after the power cut:", cut, stream, "orders", detection | {"new rows were committed": time.time()})
 
-            errors = follower.communicate(timeout=900)[1]
-        finally:
-            follower.kill()
-    assert follower.returncode == 0, errors[-6000:]
-    print_pause(lab, "The batch after the power cut:", cut, batch, "night-1", detection | {"--follow exited with 0": time.time()})
+    until(lambda: lab.client.schedule("nightly")["last_run"]["ended_ms"], "the scheduled run")
+    assert [(one["driver_id"], one["state"]) for one in lab.client.schedule("nightly")["runs"]] == [(batch, "FINISHED")]
+    print_pause(lab, "The batch after the power cut:", cut, batch, "night-1", detection | {"the run had finished": time.time()})
     assert batch_rows(lab, "night-1") == list(range(100_000))
     assert lab.client.driver(batch)["attempt"] == 2 and lab.client.driver(batch)["launched_ms"] / 1000 > cut + DISCONNECT_TIMEOUT_S
 
-    run(*submit_command(lab, [*NIGHTLY, "--request-id", "night-2"], "load.py", "night-2"), cwd=PROJECT)
+    run(*submit_command(lab, NIGHTLY, "load.py", "night-2"), cwd=PROJECT)
+    run(*lab.bundle_command("sparkd", "schedule", "run", "nightly", "--follow"))
     assert batch_rows(lab, "night-2") == list(range(100_000))
 
     began = time.time()

@@ -9,12 +9,13 @@ import time
 
 import pytest
 import yaml
-from labs import ROOT, until
+from labs import PROGRAMS, ROOT, run, until
 
 from sparkd import __version__
 
-from .workload import LARGE_HOST, PROJECT, installed_sparkd
+from .workload import LARGE_HOST, ONE_CORE, PROJECT, installed_sparkd
 
+UPLOADS = "/var/lib/spark-master/sparkd/uploads"
 SETTINGS = "group_vars/all/main.yml"
 #: Fails if a daemon started before sparkd was installed.
 DAEMONS_ARE_CURRENT = """
@@ -50,6 +51,28 @@ def kill_the_leader(lab):
     until(lambda: "event=fence result='fenced'" in lab.on_host(host, f"journalctl -t spark-master -S @{since:.3f}"), "the fence")
     assert lab.leader() != host
     until(lambda: all(worker["connected"] for worker in lab.client.workers()), "the workers to reconnect")
+
+
+def create_schedules(lab):
+    """Create a paused schedule with files, and a schedule that keeps running."""
+    lab.shared_directory("jobs/scheduled")
+    program = ["--working-dir", ".", "--py", "load.py", "--", "/srv/shared/jobs/scheduled"]
+    lab.submit("--schedule", "0 2 * * *", "--name", "nightly", "--timeout", "1h", *ONE_CORE, *program, cwd=PROJECT)
+    lab.client.pause_schedule("nightly")
+    lab.submit("--schedule", "* * * * *", "--name", "minutely", "--timeout", "1m", "--memory", "64m", "--", "true")
+
+
+def unscheduled_drivers(lab):
+    return {driver["id"] for driver in lab.client.drivers() if driver["name"] != "minutely"}
+
+
+def wait_for_a_new_run(lab):
+    known = {one["driver_id"] for one in lab.client.schedule("minutely")["runs"]}
+
+    def has_finished():
+        return any(one["state"] == "FINISHED" and one["driver_id"] not in known for one in lab.client.schedule("minutely")["runs"])
+
+    until(has_finished, "the next scheduled run")
 
 
 def readable_by(lab, host, account, paths):
@@ -115,7 +138,8 @@ def test_work_continues_while_the_cluster_goes_back_one_release(lab, workload, p
     # The previous release must also read and adopt a job that the new daemons have stored and started.
     job = lab.submit("--", "sh", "-c", "until test -e /srv/shared/jobs/went-back; do sleep 1; done")
     until(lambda: workload.state(job) == "RUNNING", "the job to start")
-    drivers = {driver["id"] for driver in lab.client.drivers()}
+    create_schedules(lab)
+    drivers = unscheduled_drivers(lab)
     has_records = (previous / "plugins/modules/deployment_record.py").exists()
 
     previous_settings = (previous / "inventory/example" / SETTINGS).read_text()
@@ -126,7 +150,7 @@ def test_work_continues_while_the_cluster_goes_back_one_release(lab, workload, p
     lab.play("site.yml", *options, checkout=previous)
 
     assert installed_sparkd(lab) == workload.previous_sparkd
-    assert {driver["id"] for driver in lab.client.drivers()} == drivers
+    assert unscheduled_drivers(lab) == drivers
     workload.expect_that_the_stream_continues()
     (workload.directory / "went-back").touch()
     until(lambda: workload.state(job) == "FINISHED", "the job to finish")
@@ -139,15 +163,38 @@ def test_work_continues_while_the_cluster_goes_back_one_release(lab, workload, p
 
 
 @pytest.mark.lab_first
-def test_work_continues_through_a_second_upgrade(lab, workload):
+def test_the_previous_release_backs_up_the_schedules(lab, workload, previous):
+    lab.play("playbooks/backup.yml", "-e", f"backup_file={workload.backup_with_schedules}", checkout=previous)
+    for host in lab.hosts:
+        daily = lab.on_host(host, "systemctl restart spark-backup.service; cat $(ls /var/lib/spark-master/record-backups/*.json | tail -1)")
+        assert "schedule-nightly" in daily and "schedule-minutely" in daily
+
+
+@pytest.mark.lab_first
+def test_work_and_schedules_continue_through_a_second_upgrade(lab, workload):
+    for host in lab.hosts:  # A leader of 0.6.0 deletes the files of a schedule after a day.
+        lab.on_host(host, f"for name in $(ls {UPLOADS}/../schedule-files); do rm {UPLOADS}/$name; done; ls {UPLOADS}/../schedule-files/*")
     upgrade(lab)
     workload.expect_that_the_stream_continues()
     workload.expect_that_a_batch_runs("upgraded-again")
+    wait_for_a_new_run(lab)
+    assert lab.client.schedule("nightly")["state"] == "PAUSED"
+    run(*lab.bundle_command(PROGRAMS / "sparkd", "schedule", "run", "nightly", "--follow"))
+    workload.expect_batch_rows("scheduled")
+
+
+def test_a_move_of_the_state_store_does_not_drop_the_schedules(lab, workload):
+    lab.client.kill(workload.stream)
+    lab.client.pause_schedule("minutely")
+    until(lambda: all(driver["ended_ms"] for driver in lab.client.drivers()), "all drivers to end")
+    output = lab.play("site.yml", "--check", "-e", "spark_zookeeper_dir=/moved", succeeds=False)
+    assert "would lose the schedules minutely, nightly" in output
 
 
 @pytest.mark.lab_last
 def test_the_previous_backup_rebuilds_the_cluster(lab, workload):
-    lab.client.kill(workload.stream)
+    if workload.state(workload.stream) != "KILLED":
+        lab.client.kill(workload.stream)
     until(lambda: workload.state(workload.stream) == "KILLED", "the stream to stop")
     lab.play("playbooks/destroy.yml", "-e", "destroy_confirm=example destroy_data=true")
     # The first deployment has already built the class data archives, which take almost half of a deployment's time.
@@ -158,3 +205,26 @@ def test_the_previous_backup_rebuilds_the_cluster(lab, workload):
     restored = {driver["id"]: (driver["state"], driver["owner"]) for driver in lab.client.drivers()}
     assert restored == {workload.finished: ("FINISHED", "ada")} | unfinished
     workload.expect_that_a_batch_runs("restored")
+
+
+@pytest.mark.lab_last
+def test_a_restored_schedule_starts_nothing_until_it_is_resumed(lab, workload):
+    cluster_id = lab.client.call("GET", "/leader")["epoch"]["cluster_id"]
+    for command in (
+        "systemctl stop spark-master",
+        f"runuser -u spark-master -- bash -lc 'sparkd reset-master --cluster-id {cluster_id}'",
+        "systemctl start spark-master",
+    ):
+        for host in lab.hosts:
+            lab.on_host(host, command)
+    output = lab.play("playbooks/restore.yml", "-e", f"restore_from={workload.backup_with_schedules}")
+    assert "Schedules whose uploaded files are missing on this master: nightly" in output
+
+    # The backup is several minutes old, so a schedule that is not blocked would start a run within a second.
+    drivers = {driver["id"] for driver in lab.client.drivers()}
+    assert max(driver["submitted_ms"] for driver in lab.client.drivers()) < 1000 * workload.backup_with_schedules.stat().st_mtime
+    time.sleep(5)
+    assert {driver["id"] for driver in lab.client.drivers()} == drivers
+    assert lab.client.schedule("minutely")["state"] == "BLOCKED"
+    lab.client.resume_schedule("minutely")
+    wait_for_a_new_run(lab)

@@ -34,6 +34,7 @@ class Workload:
         self.previous = previous
         self.previous_sparkd = installed_sparkd(lab)
         self.backup = lab.directory / "backup.json"
+        self.backup_with_schedules = lab.directory / "backup-with-schedules.json"
         self.directory = lab.shared_directory("jobs")
         self.finished = self.submit("--wait", "--", "true")
         self.retried = self.queue_retry()

@@ -11,6 +11,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership impo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import host_settings, rules
 
 VARIABLE = "monitoring_heartbeat_url"
+SCHEDULES = "monitoring_schedule_heartbeats"
 URL = "https://monitor.invalid:8443/hidden?state=up"
 SPARKD = {"spark_daemons": "sparkd", "spark_rest_enabled": True}
 
@@ -65,6 +66,10 @@ def test_a_valid_or_empty_url_is_accepted(url):
         ({"monitoring_hearbeat_url": URL}, f"did you mean {VARIABLE}"),
         ({VARIABLE: URL, "spark_daemons": "apache", "spark_rest_enabled": False}, "Apache daemons"),
         ({VARIABLE: URL, "spark_rest_enabled": False}, "REST API"),
+        ({SCHEDULES: {"nightly": "monitor.invalid/hidden"}}, "The value of nightly"),
+        ({SCHEDULES: {URL: "nightly"}}, "names of schedules"),
+        ({SCHEDULES: URL}, SCHEDULES),
+        ({SCHEDULES: {"nightly": URL}, "spark_rest_enabled": False}, "REST API"),
     ],
 )
 def test_an_unusable_url_is_rejected_without_being_shown(variables, expected):
@@ -81,3 +86,10 @@ def test_a_digest_shows_only_whether_a_master_has_a_url():
     without, first, second = (host_settings.digests(inventory(everyone={VARIABLE: url}), "1") for url in ("", URL, f"{URL}2"))
     assert first == second
     assert [host for host in first if first[host] != without[host]] == ["spark82", "spark83"]
+
+
+def test_a_digest_shows_only_the_names_of_the_schedules():
+    values = ({"nightly": URL}, {"nightly": f"{URL}2"}, {"hourly": URL})
+    assert rules.check(inventory(everyone=SPARKD | {SCHEDULES: values[0]})) == []
+    first, second, other = (host_settings.digests(inventory(everyone={SCHEDULES: value}), "1") for value in values)
+    assert first == second != other

@@ -50,6 +50,13 @@ def test_without_a_leader_the_running_work_is_unknown() -> None:
     assert work([STANDBY], accept_applications=True, accept_drivers=True).none
 
 
+def test_schedules_block_the_migration_unless_their_loss_is_accepted() -> None:
+    answers = [leader(schedules=["hourly", "nightly"])]
+    assert not work(answers, accept_applications=True).none
+    assert "hourly, nightly" in refusal(work(answers), "sparkd")
+    assert work(answers, accept_drivers=True).none
+
+
 def test_accepted_losses_do_not_block_the_migration() -> None:
     both = [leader(apps=[APP], drivers=[DRIVER])]
     assert work(both, accept_applications=True).drivers and not work(both, accept_applications=True).applications

@@ -23,6 +23,7 @@ from sparkd.core.states import MasterStatus
 from sparkd.core.values import DriverDescription, Epoch, Now, Policy, ProcessRef, ProcessReport, WorkerInfo
 from sparkd.http.interfaces import JobDefaults, LogSlice, NotAlive, NotDurable
 from sparkd.http.server import RunningServers, start_master, start_worker
+from sparkd.master.schedules import Schedules
 from sparkd.settings import MasterSettings, RestSettings, WebSettings, WorkerSettings
 
 ME = MasterAddress("127.0.0.1", 7077, "http://127.0.0.1:8080", "http://127.0.0.1:6066")
@@ -61,6 +62,11 @@ class FakeMaster:
     shown: int = 0
     numbers: dict[str, float] = field(default_factory=dict)
     quarantined: list[SetAside] = field(default_factory=list)
+
+    owners = None
+
+    def __post_init__(self):
+        self.schedules = Schedules(self)
 
     def status(self) -> MasterStatus:
         return self.reported_status

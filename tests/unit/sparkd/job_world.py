@@ -3,7 +3,7 @@
 from core_harness import CoreHarness, a_driver
 
 from sparkd.core import events
-from sparkd.core.entities import JOB_OPTIONS
+from sparkd.core.features import JOB_OPTIONS
 from sparkd.core.values import Policy, ProcessReport
 
 

@@ -9,7 +9,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sizing
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
 from sparkd.config.precedence import with_cluster_defaults
 from sparkd.core import events, sizes
-from sparkd.core.entities import LIMITS, MASTER_FEATURES
+from sparkd.core.features import LIMITS, MASTER_FEATURES
 from sparkd.core.memory_limits import amounts_of
 from sparkd.core.values import ApplicationDescription, DriverDescription, Policy, Queue
 from sparkd.rpc.spark.messages import Profile

@@ -14,7 +14,7 @@ import async_polling
 from polling import DEADLINE_S
 from project import ROOT
 
-from sparkd.core.entities import JOB_OPTIONS
+from sparkd.core.features import JOB_OPTIONS
 from sparkd.core.values import DriverDescription, Epoch, ProcessRef, ProcessReport
 from sparkd.processes.control_dir import where
 from sparkd.processes.files import Lock, WorkDirError

@@ -10,10 +10,11 @@ new cluster. While the new cluster is still empty, that master steps down for an
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
 
+from ...core.schedules import kind_of
 from .. import records
 from ..batch import Put
 from ..epoch import ClusterIdRecord
@@ -51,8 +52,8 @@ class Snapshot:
 
     @property
     def used(self) -> bool:
-        """Whether the snapshot contains any record other than bookkeeping, such as a worker, driver or application."""
-        return any(kind != BOOKKEEPING for kind, _ in self.raws)
+        """Whether the snapshot contains any record other than bookkeeping, such as a worker, driver or schedule."""
+        return any(kind != BOOKKEEPING for kind in kinds_of(self.raws))
 
     def stored(self, puts: Iterable[Put], version: int) -> None:
         """Update the snapshot with a transaction that this master has committed to ZooKeeper."""
@@ -75,8 +76,13 @@ class SnapshotVersion:
     led: bool = False
 
 
+def kinds_of(keys: Iterable[RecordKey]) -> Iterator[str]:
+    """Yield the kind of each record. A schedule has a kind of its own here, because it is not bookkeeping."""
+    return (kind_of(kind, name) for kind, name in keys)
+
+
 def is_empty(mark: ClusterIdRecord, kinds: Iterable[str]) -> bool:
-    """Return whether a store's cluster is empty and may be replaced. `kinds` lists the kinds of its records.
+    """Return whether a store's cluster is empty and may be replaced. `kinds` is the result of `kinds_of` for its records.
 
     A cluster that was restored from a backup or snapshot never counts as empty, even if it has no records. Such a cluster is recognized by
     `mark.floor`, the minimum epoch number, which a restore sets to a nonzero value.

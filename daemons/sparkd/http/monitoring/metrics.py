@@ -23,12 +23,14 @@ from ...core.entities import Driver
 from ...core.states import ApplicationState, DriverState, MasterStatus, WorkerState
 from ...core.values import Usage
 from ...core.waiting import QueueStatus
+from ...schedules.status import Status
 from ...settings import TlsFiles
 from ...util.clock import wall_ms
 from ...util.tls import validity
 from .. import views
 from ..interfaces import MasterInterface, WorkerInterface
 from ..pacing import pacer_of
+from ..schedules import list_statuses
 from ..security.auth import Authenticator
 from ..steps import Steps, finish
 from . import dropwizard, failed_jobs
@@ -128,6 +130,25 @@ def _failed_jobs(drivers: Iterable[Driver]) -> Metric:
     return family
 
 
+def _schedule_metrics(schedules: Sequence[Status]) -> Iterator[Metric]:
+    """Yield the gauges that have one sample for each schedule."""
+
+    def family(name: str, about: str) -> GaugeMetricFamily:
+        return GaugeMetricFamily(f"{PREFIX}schedule_{name}", about, labels=("name", "owner"))
+
+    healthy = family("healthy", "1 if `sparkd check --schedule` passes for the schedule.")
+    last_success = family("last_success_seconds", "Unix time at which the schedule's last successful run ended.")
+    next_run = family("next_run_seconds", "Unix time of the schedule's next occurrence.")
+    for schedule in schedules:
+        labels = (schedule.name, schedule.owner)
+        healthy.add_metric(labels, schedule.healthy)
+        if schedule.last_success_ms:
+            last_success.add_metric(labels, schedule.last_success_ms / 1000)
+        if schedule.next_run_ms:
+            next_run.add_metric(labels, schedule.next_run_ms / 1000)
+    yield from (healthy, last_success, next_run)
+
+
 def _as_spark(gauges: dropwizard.Gauges, about: str) -> Iterator[Metric]:
     """Yield gauges under the names that Spark's PrometheusServlet uses."""
     for name, value in gauges.items():
@@ -151,6 +172,7 @@ class MasterCollector(Collector):
         self._counted: tuple[views.EntityCounts, int | None] | None = None
         self._usage: Mapping[str, Usage] = {}
         self._failed: Sequence[Driver] = ()
+        self._schedules: Sequence[Status] = ()
 
     async def refresh(self) -> None:
         """Probe the ZooKeeper servers, measure the disks, and read the times of the last backups, so that `collect` can report them."""
@@ -165,6 +187,7 @@ class MasterCollector(Collector):
         counted = (yield from views.count_steps(cluster)) if cluster is not None else None
         self._usage = (yield from views.queue_usage(cluster)) if cluster is not None else {}
         self._failed = (yield from failed_jobs.find(cluster, wall_ms())) if cluster is not None else ()
+        self._schedules = (yield from list_statuses(self._daemon, cluster)) if cluster is not None else ()
         self._counted = counted if self._daemon.cluster() is cluster else None
         try:
             return generate_latest(registry)
@@ -220,6 +243,7 @@ class MasterCollector(Collector):
         about = "Exclusive names under which no job can run until a lost attempt is given up."
         yield _gauge(PREFIX + "exclusive_names_blocked", about, cluster.blocked_names if cluster is not None else 0)
         yield _failed_jobs(self._failed if cluster is not None else ())
+        yield from _schedule_metrics(self._schedules if cluster is not None else ())
         if cluster is not None and cluster.policy.queues:
             yield from _queue_metrics(cluster.queues())
             yield from _queue_usage(self._usage)

@@ -19,15 +19,17 @@ def _routes(prefix: str, **paths: str) -> frozenset[tuple[str, str]]:
 
 WEB = _routes(
     "",
-    GET="""/ /app /app/ /driver /driver/ /live /static/{name} /proxy/{id} /proxy/{id}/{path}
+    GET="""/ /app /app/ /driver /driver/ /schedule /schedule/ /live /static/{name} /proxy/{id} /proxy/{id}/{path}
         /json /json/ /json/{field} /json/{field}/ /json/lookup/drivers /json/clusterutilization /json/clusterutilization/""",
     POST="/app/kill /app/kill/ /driver/kill /driver/kill/ /proxy/{id}/{path}",
 )
 REST = _routes("/v1/submissions/", GET="status/{id}", POST="create kill/{id}") | _routes(
     "/sparkd/v1/",
-    GET="jobs drivers drivers/{id} drivers/{id}/files applications workers explain/{id} logs/{id} progress uploads defaults leader state",
-    POST="drivers dry-run drivers/{id}/kill applications/{id}/kill",
-    PUT="uploads/{digest}",
+    GET="""jobs drivers drivers/{id} drivers/{id}/files applications workers explain/{id} logs/{id} progress uploads defaults leader state
+        schedules schedules/{name}""",
+    POST="drivers dry-run drivers/{id}/kill applications/{id}/kill schedules/{name}/pause schedules/{name}/resume schedules/{name}/runs",
+    PUT="uploads/{digest} schedules/{name}",
+    DELETE="schedules/{name}",
 )
 _HISTORY = _routes("/history-server", GET="/{path}") | {("GET", "/history-server")}
 

@@ -36,6 +36,7 @@ from ..log_relay import stderr_tail
 from ..pacing import pacer_of
 from ..progress import ProgressSource, progress_of
 from ..responses import Handler, stored_steps
+from ..schedules import list_statuses
 from ..security.access import HISTORY_PATH, identity_of
 from ..security.sessions import Sessions
 from ..steps import Budget, Steps, convert, finish, timed
@@ -77,7 +78,11 @@ def add_master_routes(app: web.Application, daemon: MasterInterface, sessions: S
     if sessions is not None:
         LoginPages(daemon, ui.pages, sessions).add(app)
     app.router.add_get("/", ui.handler(ui.index))
-    for path, page in (("/app", ui.job_handler(ui.application, "appId")), ("/driver", ui.job_handler(ui.driver, "driverId"))):
+    for path, page in (
+        ("/app", ui.job_handler(ui.application, "appId")),
+        ("/driver", ui.job_handler(ui.driver, "driverId")),
+        ("/schedule", ui.handler(ui.schedule)),
+    ):
         app.router.add_get(path, with_slash)
         app.router.add_get(path + "/", page)
     for path, form in (("/app/kill", ui.kill_application), ("/driver/kill", ui.kill_driver), ("/workers/kill", ui.decommission)):
@@ -274,6 +279,7 @@ class MasterPages:
             values |= {
                 "view": view,
                 "totals": ui_views.totals(view),
+                "schedules": (yield from list_statuses(self.daemon, cluster)),
                 "queues": cluster.queues(),
                 "reservations": _page_of(request, cluster.reservations(), ui_views.HISTORY_ROWS, "reservations"),
                 "workers": _page_of(request, found.workers, ui_views.PAGE_ROWS, "workers"),
@@ -288,6 +294,20 @@ class MasterPages:
     def application(self, request: web.Request) -> Steps[web.Response]:
         """Return the page of one application: /app/?appId=."""
         return self._detail_page(request, "application", request.query.get("appId", ""), "app.html.j2")
+
+    def schedule(self, request: web.Request) -> Steps[web.Response]:
+        """Return the page of one schedule: /schedule/?name=."""
+        name = request.query.get("name", "")
+        cluster = scope.cluster_of(self.daemon, request)
+        try:
+            if cluster is None:
+                raise NotAlive(self.daemon.status(), self.daemon.leader())
+            if name not in cluster.schedules:
+                return self.message(request, HTTPStatus.NOT_FOUND, "No such schedule", f"No schedule has the name {name[:100]!r}.")
+            schedule = self.daemon.schedules.status(name)
+        except NotAlive:
+            return self.message(request, HTTPStatus.SERVICE_UNAVAILABLE, "Not the leader", "Schedules are shown only on the leader.")
+        return (yield from self._render(request, "schedule.html.j2", {"schedule": schedule}))
 
     def _detail_page(self, request: web.Request, kind: str, entity_id: str, template: str) -> Steps[web.Response]:
         whole, cluster = self.daemon.cluster(), scope.cluster_of(self.daemon, request)

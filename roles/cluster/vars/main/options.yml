@@ -64,6 +64,7 @@ cluster_option:
   monitoring_alertmanagers: "{{ monitoring_alertmanagers | spark_ha.standalone.typed('list', 'monitoring_alertmanagers') }}"
   monitoring_interval_s: "{{ monitoring_interval_s | spark_ha.standalone.typed('int', 'monitoring_interval_s') }}"
   monitoring_node_exporter_port: "{{ monitoring_node_exporter_port | spark_ha.standalone.typed('int', 'monitoring_node_exporter_port') }}"
+  monitoring_schedule_heartbeats: "{{ monitoring_schedule_heartbeats | spark_ha.standalone.typed('dict', 'monitoring_schedule_heartbeats') }}"
   names_manage_etc_hosts: "{{ names_manage_etc_hosts | spark_ha.standalone.typed('bool', 'names_manage_etc_hosts') }}"
   new_workers: "{{ new_workers | spark_ha.standalone.typed('list', 'new_workers') }}"
   preflight_allow_downgrade: "{{ preflight_allow_downgrade | spark_ha.standalone.typed('bool', 'preflight_allow_downgrade') }}"

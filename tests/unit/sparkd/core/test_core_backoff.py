@@ -14,7 +14,8 @@ from sparkd.core import events
 from sparkd.core.backoff import EXCLUSION_MAX_S, HOLD_MAX_S, LASTING_S, pause_s
 from sparkd.core.deadlines import Deadlines
 from sparkd.core.effects import NotifyExclusion
-from sparkd.core.entities import USERS, Application, Worker
+from sparkd.core.entities import Application, Worker
+from sparkd.core.features import USERS
 from sparkd.core.state import FIRST_EXCLUSION_S
 from sparkd.core.values import Policy, ProcessRef, ProcessReport
 

@@ -6,7 +6,7 @@ import pytest
 from core_harness import CoreHarness, a_driver
 
 from sparkd.core.effects import LaunchExecutor
-from sparkd.core.entities import LIMITS, USERS
+from sparkd.core.features import LIMITS, USERS
 from sparkd.core.scheduling.deadlock import executor_of
 from sparkd.core.values import ApplicationDescription, Policy, Queue
 from sparkd.rpc.spark.messages import Profile

@@ -8,7 +8,7 @@ from counted_steps import steps
 from job_world import World
 
 from sparkd.core import events
-from sparkd.core.entities import JOB_OPTIONS
+from sparkd.core.features import JOB_OPTIONS
 from sparkd.core.scheduling.restarts import CLAIM_S
 from sparkd.core.values import Queue
 

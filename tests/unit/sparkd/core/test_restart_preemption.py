@@ -9,7 +9,7 @@ from core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
 from sparkd.core.crash_loop import in_crash_loop
-from sparkd.core.entities import JOB_OPTIONS
+from sparkd.core.features import JOB_OPTIONS
 from sparkd.core.scheduling.restarts import CLAIM_S
 from sparkd.core.values import Policy, ProcessReport, Queue
 

@@ -5,7 +5,7 @@ from core_harness import CoreHarness, a_driver, an_app
 
 from sparkd.core import events
 from sparkd.core.drivers import OBSTACLE_POLL_S
-from sparkd.core.entities import JOB_OPTIONS
+from sparkd.core.features import JOB_OPTIONS
 from sparkd.core.unreported_exits import EXECUTOR_START_S, WORKER_RESTART_S
 from sparkd.core.values import Policy, ProcessRef
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from core_harness import CoreHarness, a_driver
 
-from sparkd.core.entities import DISCONNECT_TIMEOUTS, JOB_OPTIONS
+from sparkd.core.features import DISCONNECT_TIMEOUTS, JOB_OPTIONS
 from sparkd.core.values import ProcessRef
 from sparkd.http.monitoring import failed_jobs
 from sparkd.http.steps import finish

@@ -24,6 +24,7 @@ from sparkd.coordination.api import SetAside
 from sparkd.core import backoff, events
 from sparkd.core.cluster import Cluster
 from sparkd.core.ownership import Denied, Role, User, admit
+from sparkd.core.schedules import Schedule
 from sparkd.core.user_tokens import user_key
 from sparkd.core.values import ApplicationDescription, DriverDescription, Now, Policy, Queue, ResourceProfile, StoredRecord
 from sparkd.core.visibility import visible
@@ -141,6 +142,7 @@ def cluster(tmp_path: Path) -> Callable[..., contextlib.AbstractAsyncContextMana
             master.handle(report(site.ids["failed"], "FAILED", 1, exit_code=1))
             site.ids |= {"driver": site.submit("alice", 2), "app": site.register("alice", site.alice_ui), "queued": site.submit("alice")}
             site.ids["own"] = site.submit("bob")
+            master.handle(events.ChangeSchedule("alice-nightly", Schedule("alice-nightly", "0 2 * * *", "UTC", COMMAND, owner="alice")))
             master.quarantined = [SetAside("driver", "alice-record", "unreadable", "somewhere")]
             yield site
 
@@ -155,6 +157,8 @@ TABLE: dict[str, dict[str, int]] = {
     "web GET /app/": {"/app/?appId={app}": 404},
     "web GET /driver": {"/driver": 302},
     "web GET /driver/": {"/driver/?driverId={driver}": 404, "/driver/?driverId={failed}": 404, "/driver/?driverId={own}": 200},
+    "web GET /schedule": {"/schedule": 302},
+    "web GET /schedule/": {"/schedule/?name=alice-nightly": 404},
     "web POST /app/kill": {"/app/kill id={app}&terminate=true": 409},
     "web POST /app/kill/": {"/app/kill/ id={app}&terminate=true": 409},
     "web POST /driver/kill": {"/driver/kill id={driver}&terminate=true": 409},
@@ -216,6 +220,13 @@ TABLE: dict[str, dict[str, int]] = {
     "rest GET /sparkd/v1/drivers/{id}/files": {"/sparkd/v1/drivers/{driver}/files?path=out": 404},
     "rest GET /sparkd/v1/logs/{id}": {"/sparkd/v1/logs/{driver}": 404, "/sparkd/v1/logs/{app}?executor=0&wait=1": 404},
     "rest GET /sparkd/v1/progress": {"/sparkd/v1/progress?id={driver}&id={app}&id={own}": 200},
+    "rest GET /sparkd/v1/schedules": {"/sparkd/v1/schedules": 200},
+    "rest PUT /sparkd/v1/schedules/{name}": {"/sparkd/v1/schedules/alice-nightly": 400},
+    **{f"rest {method} /sparkd/v1/schedules/{{name}}": {"/sparkd/v1/schedules/alice-nightly": 404} for method in ("GET", "DELETE")},
+    **{
+        f"rest POST /sparkd/v1/schedules/{{name}}/{action}": {f"/sparkd/v1/schedules/alice-nightly/{action}": 404}
+        for action in ("pause", "resume", "runs")
+    },
     "rest POST /sparkd/v1/revocations": {"/sparkd/v1/revocations": 403},
     "rest GET /sparkd/v1/revocations": {"/sparkd/v1/revocations": 403},
     "rest GET /sparkd/v1/health": {"/sparkd/v1/health": 403},

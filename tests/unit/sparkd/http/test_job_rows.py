@@ -8,7 +8,7 @@ import pytest
 from ui_harness import UiHarness, shared_cluster
 
 from sparkd.core import events
-from sparkd.core.entities import JOB_OPTIONS
+from sparkd.core.features import JOB_OPTIONS
 from sparkd.core.values import Policy, ProcessReport, WorkerInfo
 from sparkd.http import steps
 from sparkd.http.jobs import JobFilter, JobRow, find_job, job_list, job_row

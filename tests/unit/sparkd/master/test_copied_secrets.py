@@ -8,7 +8,8 @@ from spark_env_harness import FIXTURES
 
 from sparkd.config.precedence import with_cluster_defaults, with_host_defaults
 from sparkd.config.supplied_secrets import fingerprints
-from sparkd.core.entities import DEFAULTS, Worker
+from sparkd.core.entities import Worker
+from sparkd.core.features import DEFAULTS
 from sparkd.core.scheduling.queues import QUEUE_PROPERTY
 from sparkd.core.states import WorkerState
 from sparkd.core.values import DriverDescription, WorkerInfo

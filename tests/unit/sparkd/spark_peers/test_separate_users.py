@@ -16,7 +16,7 @@ from sparkd.config.files import FILE_LIMIT
 from sparkd.config.users import UsersFile, line
 from sparkd.core import events as ev
 from sparkd.core.cluster import Cluster
-from sparkd.core.entities import USERS
+from sparkd.core.features import USERS
 from sparkd.core.ownership import Role, User
 from sparkd.core.scheduling.queues import DRIVER_VARIABLE, QUEUE_PROPERTY, QUEUE_VARIABLE
 from sparkd.core.values import Policy, Queue, RunAs

@@ -9,7 +9,7 @@ import pytest
 from polling import is_running
 from worker_harness import Master, command, ref, settings, until, working
 
-from sparkd.core.entities import DISCONNECT_TIMEOUTS
+from sparkd.core.features import DISCONNECT_TIMEOUTS
 from sparkd.core.values import Epoch
 from sparkd.processes import contact, files, shim
 from sparkd.processes.control_dir import where

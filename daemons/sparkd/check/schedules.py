@@ -1,0 +1,31 @@
+"""Finds the problems of schedules in the leader's responses. The leader evaluates each schedule (schedules/status.py). No I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from ..shared.health import Problem
+
+Row = Mapping[str, Any]
+
+
+def cluster_problems(schedules: Sequence[Row], unreadable: Sequence[str]) -> Iterator[Problem]:
+    """Yield the problems that fail plain `sparkd check`. `unreadable` names the schedules whose records the leader cannot read."""
+    for schedule in schedules:
+        yield from (_parse(problem) for problem in schedule["problems"] if problem["fails_cluster_check"])
+    for name in unreadable:
+        fix = "upgrade the masters if they run release 0.6.0 or earlier, and otherwise submit the schedule again"
+        yield Problem("schedule_unreadable", "", f"the leader cannot read the schedule {name}, which therefore starts no runs", fix)
+
+
+def schedule_problems(name: str, schedules: Sequence[Row]) -> list[Problem]:
+    """Return all problems of one schedule."""
+    for schedule in schedules:
+        if schedule["name"] == name:
+            return [_parse(problem) for problem in schedule["problems"]]
+    return [Problem("schedule_absent", "", f"the schedule {name} does not exist", "create it with `sparkd submit --schedule`")]
+
+
+def _parse(problem: Row) -> Problem:
+    return Problem(problem["code"], "", problem["message"], problem["fix"])

@@ -1,0 +1,84 @@
+"""The features that daemons announce, so that old and new releases can run together. No I/O.
+
+A daemon ignores the fields that it does not know. Each feature that an older daemon would ignore therefore has a row in FEATURES. The
+leader rejects its use while a standby lacks it, and starts a driver that needs it only on a worker that has it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from .values import DriverDescription
+
+UPLOADS = "uploads"
+JOB_OPTIONS = "job-options"
+DEFAULTS = "defaults"
+DISCONNECT_TIMEOUTS = "disconnect-timeouts"
+SCHEDULES = "schedules"
+
+# No driver selects a worker by the following features, so they have no row.
+#: The worker can send the files in a driver's working directory.
+FETCH = "fetch"
+#: The worker enforces memory limits.
+LIMITS = "limits"
+#: The worker runs each process as its owner.
+USERS = "users"
+
+
+@dataclass(frozen=True, slots=True)
+class Feature:
+    """A row of FEATURES.
+
+    label: the feature's name in messages. on_masters: every master must support the feature.
+    needs_worker: selects the drivers whose worker must support the feature. It is None if workers take no part.
+    """
+
+    name: str
+    label: str
+    on_masters: bool
+    needs_worker: Callable[[DriverDescription], bool] | None
+
+
+def _has_uploads(description: DriverDescription) -> bool:
+    return bool(description.uploads)
+
+
+def _has_worker_options(description: DriverDescription) -> bool:
+    return description.serial or description.grace_s is not None
+
+
+def _needs_host_defaults(description: DriverDescription) -> bool:
+    # A plain jar must not wait for this feature, because the cluster may have only Apache's workers.
+    needs_sparkd = description.kind != "jvm" or _has_uploads(description) or _has_worker_options(description)
+    return description.inherits_defaults and needs_sparkd
+
+
+def _has_disconnect_timeout(description: DriverDescription) -> bool:
+    return description.disconnect_timeout_s is not None
+
+
+#: The features from the oldest to the newest. A daemon that announces a feature also has the earlier features.
+FEATURES = (
+    Feature(UPLOADS, "uploaded files", on_masters=False, needs_worker=_has_uploads),
+    Feature(JOB_OPTIONS, "--retries, --exclusive and --grace-period", on_masters=True, needs_worker=_has_worker_options),
+    Feature(DEFAULTS, "spark_inherit_defaults", on_masters=True, needs_worker=_needs_host_defaults),
+    Feature(DISCONNECT_TIMEOUTS, "--disconnect-timeout", on_masters=True, needs_worker=_has_disconnect_timeout),
+    Feature(SCHEDULES, "schedules", on_masters=True, needs_worker=None),
+)
+MASTER_FEATURES = tuple(feature.name for feature in FEATURES if feature.on_masters)
+WORKER_FEATURES = tuple(feature.name for feature in FEATURES if feature.needs_worker)
+LABELS = {feature.name: feature.label for feature in FEATURES}
+
+
+def required_of_worker(description: DriverDescription) -> str:
+    """Return the newest feature that a driver's worker must support, or ""."""
+    for feature in reversed(FEATURES):
+        if feature.needs_worker and feature.needs_worker(description):
+            return feature.name
+    return ""
+
+
+def of_worker(without: str = "") -> tuple[str, ...]:
+    """Return the features that a worker announces. If its host cannot provide the feature `without`, the later features are omitted too."""
+    return WORKER_FEATURES[: WORKER_FEATURES.index(without)] if without else WORKER_FEATURES

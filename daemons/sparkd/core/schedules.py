@@ -1,0 +1,102 @@
+"""The stored form of a schedule, and the request ids of its runs. The package `schedules` has the rules. No I/O.
+
+A schedule is a record of the kind "meta", because releases up to 0.6.0 keep such a record unchanged in the store and in backups.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from .values import Json, Upload
+
+#: The prefix of a schedule's record id.
+PREFIX = "schedule-"
+#: The prefix of the request ids of a schedule's runs. Clients must not use it.
+REQUEST_PREFIX = "schedule:"
+#: The result of `kind_of` for a schedule.
+KIND = "schedule"
+_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """A run of a schedule, or a range of missed occurrences. Times that end in _s are Unix seconds.
+
+    state: the driver's final state, MISSED, UNKNOWN if the driver's record was dropped too early, or "" while the driver is active.
+    first_s: the first of several missed occurrences. `scheduled_s` is then the last.
+    """
+
+    scheduled_s: int
+    state: str = ""
+    driver_id: str = ""
+    first_s: int | None = None
+    manual: bool = False
+    ended_ms: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Schedule:
+    """A submission that the leader repeats.
+
+    submission: the JSON of the request's description, without secrets. It is parsed for each run, because a stored DriverDescription
+    loses the information which sizes the client chose.
+    cursor_s: the occurrences up to this Unix time are handled. series: a part of the request ids, which changes if the cursor goes back.
+    restored_ms: the value of Counters.restored_ms at the last deployment or resumption. A later restore therefore blocks the schedule.
+    owner_key: a fingerprint of the owner's secret at that time. removed_owner: the owner whose removal has erased the submission.
+    python: the minor version and architecture for which the uploaded packages were built, such as "3.11 x86_64".
+    """
+
+    name: str
+    cron: str
+    time_zone: str
+    submission: Mapping[str, Json]
+    cursor_s: int = 0
+    series: int = 0
+    uploads: tuple[Upload, ...] = ()
+    single_copy: bool = False
+    python: str = ""
+    owner: str = ""
+    owner_key: str = ""
+    removed_owner: str = ""
+    submitted_by: str = ""
+    deployed_ms: int = 0
+    restored_ms: int | None = None
+    paused: bool = False
+    results: tuple[Result, ...] = ()
+    last_success_ms: int | None = None
+
+    @property
+    def id(self) -> str:
+        """The record id."""
+        return PREFIX + self.name
+
+    @property
+    def files(self) -> dict[str, int]:
+        """The size of each uploaded file, by hash."""
+        return {upload.sha256: upload.size for upload in self.uploads}
+
+    @property
+    def request_stem(self) -> str:
+        """The part that the request ids of all occurrences share."""
+        return f"{REQUEST_PREFIX}{self.name}:{self.series}"
+
+    def request_id(self, scheduled_s: int) -> str:
+        """Return the request id of an occurrence. Every leader computes the same id, so the occurrence gets one driver."""
+        return f"{self.request_stem}-{scheduled_s}"
+
+
+def name_problem(name: str) -> str:
+    """Return why a schedule's name is invalid, or ""."""
+    if _NAME.fullmatch(name):
+        return ""
+    return (
+        f"{name[:80]!r} is not a valid schedule name; use up to 64 ASCII letters, digits, periods, hyphens and underscores, "
+        "starting with a letter or a digit, such as nightly-orders"
+    )
+
+
+def kind_of(record_kind: str, record_id: str) -> str:
+    """Return a record's kind, or KIND for a schedule. Unlike other meta records, a schedule is work that must not be lost."""
+    return KIND if record_kind == "meta" and record_id.startswith(PREFIX) else record_kind

@@ -1,0 +1,176 @@
+"""The routes below /sparkd/v1/schedules. docs/reference/schedules.md describes their fields.
+
+PUT schedules/NAME handles uploads as a submission does (see uploads.py). Another user's schedule is reported as not existing.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import secrets
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from urllib.parse import unquote
+
+from aiohttp import web
+
+from .. import audit
+from ..core import ownership, schedules
+from ..core.cluster import Cluster
+from ..core.schedules import Schedule
+from ..core.values import Json
+from ..core.visibility import visible
+from ..errors import NotAlive, NotDurable, ScheduleError
+from ..schedules import cron, rules
+from ..schedules.status import Status
+from ..util.clock import wall_ms
+from ..util.http_headers import USER_HEADER
+from . import scope
+from .descriptions import parse_description
+from .interfaces import MasterInterface
+from .responses import BadBody, json_response
+from .security.access import identity_of
+from .steps import Steps
+from .uploads import Uploads
+
+#: Reads a request's JSON body. The arguments are the request, the valid fields, and whether the body is optional.
+ReadBody = Callable[[web.Request, set[str], bool], Awaitable[Mapping[str, Json]]]
+
+
+def list_statuses(daemon: MasterInterface, cluster: Cluster) -> Steps[list[Status]]:
+    """Return the status of each schedule in `cluster`, which may be a client's view, in order of names."""
+    statuses = []
+    for name in sorted(cluster.schedules):
+        with contextlib.suppress(ScheduleError, NotAlive):  # The schedule or the leadership can be lost between two steps.
+            statuses.append(daemon.schedules.status(name))
+        yield
+    return statuses
+
+
+class ScheduleRoutes:
+    """The handlers. They raise BadBody, BadDescription, ScheduleError, NotAlive and NotDurable."""
+
+    def __init__(self, daemon: MasterInterface, uploads: Uploads, read_body: ReadBody) -> None:
+        self._daemon = daemon
+        self._uploads = uploads
+        self._read_body = read_body
+
+    def _cluster(self) -> Cluster:
+        cluster = self._daemon.cluster()
+        if cluster is None:
+            raise NotAlive(self._daemon.status(), self._daemon.leader())
+        return cluster
+
+    def _name(self, request: web.Request, may: Callable[[ownership.Client, str], bool]) -> str:
+        """Return the name in the request's path, if that schedule exists and the client has the permission."""
+        name = request.match_info["name"]
+        schedule = self._cluster().schedules.get(name)
+        if schedule is None or not may(identity_of(request), schedule.owner):
+            raise ScheduleError.unknown(name)
+        return name
+
+    def list(self, request: web.Request) -> Steps[web.Response]:
+        """Respond with all visible schedules, without their runs."""
+        statuses = yield from list_statuses(self._daemon, visible(self._cluster(), identity_of(request)))
+        rows = [dataclasses.asdict(dataclasses.replace(status, runs=())) for status in statuses]
+        for row in rows:
+            del row["runs"]
+        return json_response({"schedules": rows})
+
+    def show(self, request: web.Request) -> web.Response:
+        """Respond with one schedule."""
+        return json_response(dataclasses.asdict(self._daemon.schedules.status(self._name(request, ownership.may_read))))
+
+    async def deploy(self, request: web.Request) -> web.Response:
+        """Create or update a schedule."""
+        body = await self._read_body(request, {"cron", "time_zone", "description", "single_copy"}, False)
+        with _audited("schedule_deploy", request):
+            schedule = self._parse(request, body)
+            self._daemon.schedules.validate(schedule)  # A client must not upload the files of an invalid schedule.
+        if schedule.uploads:
+            pending = await self._uploads.check(self._cluster(), schedule.uploads, schedule.single_copy, schedule.owner)
+            if pending is not None:
+                return pending
+        with _audited("schedule_deploy", request, stores=True):
+            created = schedule.name not in self._cluster().schedules
+            status, warning = await self._daemon.schedules.deploy(schedule)
+        await self._uploads.pin_now()
+        return json_response({**dataclasses.asdict(status), "created": created, "warning": warning})
+
+    def _parse(self, request: web.Request, body: Mapping[str, Json]) -> Schedule:
+        name = request.match_info["name"]
+        expression = cron.normalize(_text(body, "cron", ""))
+        zone = _text(body, "time_zone", cron.DEFAULT_ZONE)
+        claimed = unquote(request.headers.get(USER_HEADER, ""))
+        description = scope.submitted(self._daemon, request, parse_description(body.get("description")), claimed)
+        if why := schedules.name_problem(name) or rules.submission_problem(description):
+            raise ScheduleError(400, why)
+        try:
+            cron.validate(expression, zone, wall_ms() // 1000)
+        except cron.CronError as error:
+            raise ScheduleError(400, f"{error}.") from None
+        return Schedule(
+            name,
+            expression,
+            zone,
+            body["description"],
+            uploads=description.uploads,
+            single_copy=body.get("single_copy") is True,
+            owner=description.owner,
+            submitted_by=description.submitted_by,
+        )
+
+    async def pause(self, request: web.Request) -> web.Response:
+        """Pause a schedule."""
+        await self._read_body(request, set(), True)
+        with _audited("schedule_pause", request, stores=True):
+            status = await self._daemon.schedules.pause(self._name(request, ownership.may_change))
+        return json_response(dataclasses.asdict(status))
+
+    async def resume(self, request: web.Request) -> web.Response:
+        """Resume a paused or blocked schedule."""
+        await self._read_body(request, set(), True)
+        with _audited("schedule_resume", request, stores=True):
+            status, omitted_time = await self._daemon.schedules.resume(self._name(request, ownership.may_change))
+        return json_response({**dataclasses.asdict(status), "omitted_time": omitted_time or None})
+
+    async def delete(self, request: web.Request) -> web.Response:
+        """Delete a schedule."""
+        await self._read_body(request, set(), True)
+        with _audited("schedule_delete", request, stores=True):
+            name = self._name(request, ownership.may_change)
+            await self._daemon.schedules.delete(name)
+        return json_response({"name": name})
+
+    async def run(self, request: web.Request) -> web.Response:
+        """Start a run now."""
+        body = await self._read_body(request, {"for", "request_id"}, True)
+        request_id = _text(body, "request_id", "") or secrets.token_hex(16)
+        with _audited("schedule_run", request, stores=True):
+            name = self._name(request, ownership.may_change)
+            answer, scheduled_time = await self._daemon.schedules.run(name, _text(body, "for", ""), request_id)
+            if not answer.ok:
+                raise ScheduleError(429 if answer.full else 409, answer.message)
+        return json_response({"id": answer.id, "scheduled_time": scheduled_time, "warning": answer.warning})
+
+
+def _text(body: Mapping[str, Json], field: str, default: str) -> str:
+    value = body.get(field, default)
+    if not isinstance(value, str):
+        raise BadBody(400, f"{field}: must be a string")
+    return value
+
+
+@contextlib.contextmanager
+def _audited(action: str, request: web.Request, stores: bool = False) -> Iterator[None]:
+    """Write an audit line if a block fails, or if a block that `stores` a change succeeds."""
+    name = request.match_info["name"]
+    try:
+        yield
+    except ScheduleError as error:
+        audit.record(action, name, "rejected", str(error))
+        raise
+    except (NotAlive, NotDurable) as error:
+        audit.record(action, name, "unknown" if error.uncertain else "rejected", str(error))
+        raise
+    if stores:
+        audit.record(action, name, "accepted")

@@ -1,0 +1,153 @@
+"""Computes the occurrences of a cron expression in a time zone. Times are Unix seconds."""
+
+from __future__ import annotations
+
+import re
+from datetime import date, datetime, time, timedelta
+from functools import cache, lru_cache
+from importlib import resources
+from zoneinfo import ZoneInfo
+
+from cronsim import CronSim, CronSimError
+
+from ..util.typos import closest_name
+
+DEFAULT_ZONE = "UTC"
+ALIASES = {
+    "@hourly": "0 * * * *",
+    "@daily": "0 0 * * *",
+    "@midnight": "0 0 * * *",
+    "@weekly": "0 0 * * 0",
+    "@monthly": "0 0 1 * *",
+    "@yearly": "0 0 1 1 *",
+    "@annually": "0 0 1 1 *",
+}
+MAX_LENGTH = 200
+#: An expression must match within this time. The limit admits 29 February.
+HORIZON_S = 8 * 366 * 86400
+#: The number of values of each field.
+_FIELD_SIZES = (60, 24, 31, 12, 7)
+_EXAMPLE = 'For example, "0 2 * * *" means every day at 02:00'
+
+
+class CronError(ValueError):
+    """An expression, a time zone or a time is invalid. The message is shown to the user."""
+
+
+@cache
+def _zone_names() -> frozenset[str]:
+    return frozenset(resources.files("tzdata").joinpath("zones").read_text().split())
+
+
+@cache
+def load_zone(name: str) -> ZoneInfo:
+    """Return a zone of the package tzdata. The host's database is not used, because it can differ between masters. Raises CronError."""
+    if name not in _zone_names():
+        example = closest_name(name[:MAX_LENGTH].title(), _zone_names()) if name else ""
+        raise CronError(f"The time zone {name[:MAX_LENGTH]!r} is unknown. Use a name such as {example or 'Europe/Berlin'}, or UTC")
+    with resources.files("tzdata").joinpath(f"zoneinfo/{name}").open("rb") as file:
+        return ZoneInfo.from_file(file, key=name)
+
+
+def local_time(zone: str, unix_s: int) -> datetime:
+    """Return a time in a zone. Raises CronError."""
+    return datetime.fromtimestamp(unix_s, load_zone(zone))
+
+
+def _invalid(cron: str, why: str) -> CronError:
+    return CronError(f"The schedule {cron[:MAX_LENGTH]!r} is not valid: {why}. {_EXAMPLE}")
+
+
+# The leader asks for the occurrence after each schedule's cursor once per second.
+@lru_cache(maxsize=4096)
+def next_after(cron: str, zone: str, after_s: int) -> int:
+    """Return the first occurrence that is later than `after_s`. Raises CronError."""
+    start = local_time(zone, after_s)
+    try:
+        for candidate in CronSim(ALIASES.get(cron, cron), start):
+            # In the second pass of a repeated hour, cronsim first returns a time of the first pass.
+            if candidate.timestamp() > after_s:
+                return int(candidate.timestamp())
+    except CronSimError as error:
+        raise _invalid(cron, str(error).lower()) from None
+    except (AssertionError, TypeError, ValueError):  # cronsim raises these for some malformed fields.
+        raise _invalid(cron, "a field cannot be parsed") from None
+    raise _invalid(cron, "it matches no date")
+
+
+def next_times(cron: str, zone: str, after_s: int, count: int) -> list[int]:
+    """Return the next `count` occurrences. Raises CronError."""
+    times = []
+    for _ in range(count):
+        after_s = next_after(cron, zone, after_s)
+        times.append(after_s)
+    return times
+
+
+def latest_due(cron: str, zone: str, cursor_s: int, now_s: int) -> int | None:
+    """Return the newest occurrence after `cursor_s` that is not after `now_s`, or None. Raises CronError.
+
+    Bisection keeps the cost low after a long outage. Iterating over a year of minutes would take longer than the leader's lease.
+    """
+    first_s = next_after(cron, zone, cursor_s)
+    if first_s > now_s:
+        return None
+    if next_after(cron, zone, first_s) > now_s:
+        return first_s
+    low, high = first_s, now_s
+    while high - low > 1:
+        middle = (low + high) // 2
+        if next_after(cron, zone, middle) <= now_s:
+            low = middle
+        else:
+            high = middle
+    return next_after(cron, zone, low)
+
+
+def normalize(cron: str) -> str:
+    """Return an expression with single spaces between its fields."""
+    return " ".join(cron.split())
+
+
+def validate(cron: str, zone: str, now_s: int) -> None:
+    """Raise CronError if an expression is malformed, misleading or impossible, or if the zone is unknown."""
+    if len(cron) > MAX_LENGTH or not (cron.isascii() and cron.isprintable()):
+        raise _invalid(cron, f"it must have at most {MAX_LENGTH} printable ASCII characters")
+    fields = ALIASES.get(cron, cron).split()
+    if len(fields) != len(_FIELD_SIZES):
+        raise _invalid(cron, "it needs five fields, which are the minute, the hour, the day of the month, the month and the weekday")
+    _, _, day, _, weekday = fields
+    # Cron runs such a job on the days that match either field, which is rarely the intention.
+    if not day.startswith("*") and not weekday.startswith("*"):
+        raise _invalid(cron, "set either the day of the month or the weekday; for the first Monday of a month, write MON#1")
+    for field, size in zip(fields, _FIELD_SIZES, strict=True):
+        if any(int(step) > size for step in re.findall(r"/([0-9]+)", field)):
+            raise _invalid(cron, f"the step in {field} exceeds the field's {size} values")
+    if next_after(cron, zone, now_s) > now_s + HORIZON_S:
+        raise _invalid(cron, "it matches no date in the next eight years")
+
+
+def parse_occurrence(cron: str, zone: str, text: str) -> int:
+    """Return the only occurrence on a date, or the time that a text names. A time without an offset is in `zone`. Raises CronError."""
+    try:
+        if "T" not in text.upper() and " " not in text:
+            return _only_occurrence_on(cron, zone, date.fromisoformat(text))
+        moment = datetime.fromisoformat(text.upper())
+        unix_s = int((moment if moment.tzinfo else moment.replace(tzinfo=load_zone(zone))).timestamp())
+        local_time(zone, unix_s)  # This fails at the limits of the calendar.
+    except CronError:
+        raise
+    except (ValueError, OverflowError):
+        raise CronError(f"{text[:MAX_LENGTH]!r} is neither a date such as 2027-01-31 nor a time such as 2027-01-31T02:00") from None
+    return unix_s
+
+
+def _only_occurrence_on(cron: str, zone: str, day: date) -> int:
+    start_s = int(datetime.combine(day, time(), load_zone(zone)).timestamp())
+    end_s = int(datetime.combine(day + timedelta(days=1), time(), load_zone(zone)).timestamp())
+    first_s, second_s = next_times(cron, zone, start_s - 1, 2)
+    if first_s >= end_s:
+        raise CronError(f"The schedule has no occurrence on {day}. Pass a full time, such as {day}T02:00")
+    if second_s < end_s:
+        raise CronError(f"The schedule has several occurrences on {day}. Pass a full time, such as {local_time(zone, first_s).isoformat()}")
+    return first_s

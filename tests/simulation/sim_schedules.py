@@ -1,0 +1,111 @@
+"""A random scenario with two schedules beside the usual jobs and faults. The leader often dies just after it has stored a run."""
+
+from __future__ import annotations
+
+from collections import Counter
+from contextlib import ExitStack
+from dataclasses import replace
+from unittest import mock
+
+from sim_checks import Request
+from sim_nodes import START_MS
+from sim_scenario import Scenario
+
+from sparkd.coordination import records
+from sparkd.core.effects import Answer
+from sparkd.core.schedules import Schedule
+from sparkd.master import schedules
+from sparkd.schedules import rules
+
+#: The schedules' clock runs this many times faster than the simulation, so that an occurrence is due every 3 s.
+SPEED = 20
+#: The seconds that each schedule's job runs. The runs of the second schedule outlast the next occurrence.
+JOBS = {"short": "0.3", "long": "4"}
+LEADER_DEATHS = 0.3
+
+
+class Schedules(Scenario):
+    """Each run is named after its occurrence, so `Checks` reports an occurrence with two drivers as submitted twice."""
+
+    def run(self):
+        self.sim.has_schedules = True
+        self.paused = set()
+        describe_run = rules.describe_run
+
+        def named_run(schedule, description, scheduled_s, context):
+            name = f"{schedule.name} at {scheduled_s}"
+            self.checks.requests.setdefault(name, Request(name, "", False, open=False))
+            return replace(describe_run(schedule, description, scheduled_s, context), name=name)
+
+        with ExitStack() as stack:
+            stack.enter_context(mock.patch.object(rules, "describe_run", named_run))
+            clocks = {"wall_ms": lambda: START_MS + int(SPEED * 1000 * self.runtime.time), "boot_s": lambda: self.runtime.time}
+            stack.enter_context(mock.patch.multiple(schedules, CHECK_S=0.25, RETRY_S=1.0, **clocks))
+            return super().run()
+
+    def _live(self):
+        self.stored = {}
+        self.sim.ensemble.applied = self._applied
+        for name, seconds in JOBS.items():
+            job = {"kind": "command", "argv": ["job", seconds, "0"], "memory_mb": 128, "timeout_s": 30}
+            schedule = Schedule(name, "* * * * *", "UTC", job)
+            self._insist(lambda master, schedule=schedule: master.schedules.deploy(schedule), lambda: None)
+        super()._live()
+        if not self.runtime.failures:
+            self._check_histories()
+
+    def _insist(self, request, done):
+        """Repeat a request until a leader acknowledges it."""
+
+        async def ask(master):
+            await request(master)
+            return Answer(0, True, "")
+
+        def received(output, _):
+            if output == "ok":
+                done()
+            else:
+                self.runtime.after(0.3, lambda: self._insist(request, done))
+
+        self._call(next(iter(self.sim.alive()), self.sim.masters[0]), ask, received)
+
+    def _applied(self, puts, epoch):
+        known = set(self.checks.drivers)
+        self.checks.applied(puts, epoch)
+        for put in puts:
+            if put.key[1].startswith("schedule-"):
+                self.stored[put.key[1].removeprefix("schedule-")] = records.decode(put.raw, *put.key).record
+        for driver_id in sorted(self.checks.drivers.keys() - known):
+            if (name := self.checks.drivers[driver_id]["description"].get("exclusive")) in JOBS:
+                self._started(name)
+
+    def _started(self, name):
+        self.sim.counts["scheduled run"] += 1
+        if name in self.paused:
+            self.runtime.fail(f"{name} has started a run after its pause was acknowledged")
+        if self.sim.lossy and self.random.random() < LEADER_DEATHS:
+            for master in self.sim.alive():
+                self.sim.counts["leader died at a run"] += 1
+                self.runtime.after(0.0, lambda master=master: self._down(master, master.kill))
+
+    def _recover(self):
+        super()._recover()
+        self.runtime.run(self.runtime.time + 60, lambda: self.stored.keys() == JOBS.keys())
+        self.runtime.run(self.runtime.time + 10)
+        for name in JOBS:
+            self._insist(lambda master, name=name: master.schedules.pause(name), lambda name=name: self.paused.add(name))
+        self.runtime.run(self.runtime.time + 60, lambda: self.paused == JOBS.keys())
+
+    def _check_histories(self):
+        """Check that each schedule lists all its drivers with their results, and each occurrence exactly once."""
+        for name in JOBS:
+            results = self.stored[name].get("results", [])
+            drivers = {
+                key: record["state"] for key, record in self.checks.drivers.items() if record["description"].get("exclusive") == name
+            }
+            if {result["driver_id"]: result.get("state") for result in results if "driver_id" in result} != drivers:
+                self.runtime.fail(f"the history of {name} differs from its drivers: {results}, {drivers}")
+            listed = [time for one in results for time in range(one.get("first_s", one["scheduled_s"]), one["scheduled_s"] + 1, 60)]
+            if listed and listed != list(range(listed[0], self.stored[name]["cursor_s"] + 1, 60)):
+                self.runtime.fail(f"the history of {name} repeats or omits an occurrence: {results}")
+            self.sim.counts.update(Counter(result.get("state") for result in results))
