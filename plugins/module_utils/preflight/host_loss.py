@@ -15,7 +15,7 @@ MIN_LEADER_TIMEOUT_TICKS = 2
 
 def check(inventory: Inventory) -> list[Problem]:
     """Return the problems with timeouts that would mistake a healthy host for a lost host."""
-    return [*_leader_timeout(inventory), *_single_zookeeper(inventory)]
+    return [*_leader_timeout(inventory), *_single_zookeeper(inventory), *_restarts_without_timeout(inventory)]
 
 
 def _leader_timeout(inventory: Inventory) -> Iterator[Problem]:
@@ -47,6 +47,16 @@ def _single_zookeeper(inventory: Inventory) -> Iterator[Problem]:
         problem += " Their supervised drivers restart too."
     fix = f"use 3 hosts in the group zookeeper, or set {SILENCE_TIMEOUT}: 0 to wait for spark_worker_timeout_s."
     yield Problem((host,), SILENCE_TIMEOUT, str(inventory.get(host, SILENCE_TIMEOUT)), problem, fix, warning=True)
+
+
+def _restarts_without_timeout(inventory: Inventory) -> Iterator[Problem]:
+    """Warn if spark_silence_restarts_drivers has no effect."""
+    variable = "spark_silence_restarts_drivers"
+    masters = [host for host in inventory.members("spark_masters") if inventory.get(host, "spark_daemons") == "sparkd"]
+    hosts = tuple(host for host in masters if as_bool(inventory.get(host, variable)) and not as_int(inventory.get(host, SILENCE_TIMEOUT)))
+    if hosts:
+        problem = f"The variable has no effect, because {SILENCE_TIMEOUT} is 0."
+        yield Problem(hosts, variable, "true", problem, f"set {SILENCE_TIMEOUT}: 5, or remove {variable}.", warning=True)
 
 
 def _uses_silence_timeout(inventory: Inventory, host: str) -> bool:

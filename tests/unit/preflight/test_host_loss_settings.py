@@ -38,3 +38,10 @@ def test_a_silence_timeout_with_the_only_zookeeper_server_on_a_master_gets_a_war
 )
 def test_other_layouts_get_no_warning(groups, variables):
     assert rules.check(inventory(groups=ON_THE_MASTER | groups, everyone=SILENCE | variables)) == []
+
+
+def test_restarts_without_a_silence_timeout_get_a_warning():
+    restarts = SILENCE | {"spark_silence_restarts_drivers": True}
+    assert rules.check(inventory(everyone=restarts)) == []
+    problem = one(rules.check(inventory(everyone=restarts | {"spark_silence_timeout_s": 0})))
+    assert (problem.variable, problem.warning) == ("spark_silence_restarts_drivers", True)
