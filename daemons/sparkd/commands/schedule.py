@@ -133,7 +133,7 @@ def _details(row: Row) -> list[str]:
         "state": row["state"],
         "expression": row["cron"],
         "time zone": row["time_zone"],
-        "options": ", ".join(f"{name}={value}" for name, value in row["options"].items()),
+        "options": " ".join(_format_option(name, value) for name, value in row["options"].items()),
         "owner": row["owner"],
         "submitted by": row["submitted_by"],
         "submitted": local_time(row["deployed_ms"]),
@@ -145,8 +145,14 @@ def _details(row: Row) -> list[str]:
     if notes := _notes(row):
         lines += ["", *notes]
     cells = [(run["scheduled_time"], run["state"], run["driver_id"], local_time(run["ended_ms"]), _remark(run)) for run in row["runs"]]
-    runs = table(("SCHEDULED TIME", "RESULT", "DRIVER", "ENDED", "NOTE"), cells) if cells else "no runs"
+    runs = table(("SCHEDULED TIME", "RESULT", "DRIVER", "ENDED (LOCAL TIME)", "NOTE"), cells) if cells else "no runs"
     return [*lines, "", *runs.splitlines()]
+
+
+def _format_option(field: str, value: object) -> str:
+    """Return a job option as it is written on the command line."""
+    flag = "--grace-period" if field == "grace_s" else f"--{field.removesuffix('_s').replace('_', '-')}"
+    return f"{flag} {value:.10g}s" if field.endswith("_s") and isinstance(value, int | float) else f"{flag} {value}"
 
 
 def _remark(run: Row) -> str:
@@ -162,11 +168,15 @@ def _describe_pause(row: Row) -> list[str]:
 
 
 def _describe_resumption(row: Row) -> list[str]:
-    lines = [f"The schedule {row['name']} is active. Its next run is at {_next_time(row)}."]
+    return [f"The schedule {row['name']} is active. Its next run is at {_next_time(row)}.", *describe_past_occurrences(row)]
+
+
+def describe_past_occurrences(row: Row) -> list[str]:
+    """Return what a deployment or a resumption does with the occurrences that have not started."""
     if row["omitted_time"]:
         command = f"sparkd schedule run {row['name']} --for {row['omitted_time']}"
-        lines.append(f"Omitted occurrences do not start. To start the newest of them, run: {command}")
-    return lines
+        return [f"Omitted occurrences do not start. To start the newest of them, run: {command}"]
+    return [f"The run for {row['due_time']} is due, and starts as soon as possible."] if row["due_time"] else []
 
 
 def _describe_deletion(row: Row) -> list[str]:

@@ -12,6 +12,7 @@ from ..client.uploads import Uploads
 from ..core.schedules import name_problem
 from ..core.values import DriverDescription
 from .common import UsageError, create_client, plain, print_json, report
+from .schedule import describe_past_occurrences
 from .submit_description import warn
 from .submit_options import SubmitOptions
 
@@ -77,4 +78,6 @@ def submit(options: SubmitOptions, description: Mapping[str, object], uploads: U
         print(f"It stays paused. To resume it, run: sparkd schedule resume {options.name}")
     else:
         print("\n  ".join([f"Next runs ({zone}):", *map(plain, row["next_times"])]))
+    for line in describe_past_occurrences(row):
+        print(plain(line))
     return 0

@@ -21,7 +21,7 @@ from ..core.values import Json
 from ..core.visibility import visible
 from ..errors import NotAlive, NotDurable, ScheduleError
 from ..schedules import cron, rules
-from ..schedules.status import Status
+from ..schedules.status import Change, Status
 from ..util.clock import wall_ms
 from ..util.http_headers import USER_HEADER
 from . import scope
@@ -92,9 +92,9 @@ class ScheduleRoutes:
                 return pending
         with _audited("schedule_deploy", request, stores=True):
             created = schedule.name not in self._cluster().schedules
-            status, warning = await self._daemon.schedules.deploy(schedule)
+            change = await self._daemon.schedules.deploy(schedule)
         await self._uploads.pin_now()
-        return json_response({**dataclasses.asdict(status), "created": created, "warning": warning})
+        return json_response({**_describe_change(change), "created": created})
 
     def _parse(self, request: web.Request, body: Mapping[str, Json]) -> Schedule:
         name = request.match_info["name"]
@@ -130,8 +130,9 @@ class ScheduleRoutes:
         """Resume a paused or blocked schedule."""
         await self._read_body(request, set(), True)
         with _audited("schedule_resume", request, stores=True):
-            status, omitted_time = await self._daemon.schedules.resume(self._name(request, ownership.may_change))
-        return json_response({**dataclasses.asdict(status), "omitted_time": omitted_time or None})
+            name = self._name(request, ownership.may_change)
+            change = await self._daemon.schedules.resume(name, ownership.may_administer(identity_of(request)))
+        return json_response(_describe_change(change))
 
     async def delete(self, request: web.Request) -> web.Response:
         """Delete a schedule."""
@@ -151,6 +152,10 @@ class ScheduleRoutes:
             if not answer.ok:
                 raise ScheduleError(429 if answer.full else 409, answer.message)
         return json_response({"id": answer.id, "scheduled_time": scheduled_time, "warning": answer.warning})
+
+
+def _describe_change(change: Change) -> dict[str, Json]:
+    return {**dataclasses.asdict(change.status), "omitted_time": change.omitted_time, "warning": change.warning}
 
 
 def _text(body: Mapping[str, Json], field: str, default: str) -> str:

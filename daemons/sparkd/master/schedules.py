@@ -28,7 +28,7 @@ from ..errors import NotAlive, NotDurable, ScheduleError
 from ..http.descriptions import BadDescription, parse_description
 from ..schedules import cron, limits, rules, status
 from ..schedules.rules import Context
-from ..schedules.status import FileCopies, Status, Wait
+from ..schedules.status import Change, FileCopies, Status, Wait
 from ..settings import MasterSettings
 from ..uploads.claims import share_of
 from ..util.clock import boot_s, wall_ms
@@ -39,6 +39,10 @@ from .owners import Owners
 CHECK_S = 1.0
 #: Seconds before a rejected submission is repeated. Each rejection writes a line to the audit log.
 RETRY_S = 60.0
+NAME_TAKEN = (
+    "Another user has a schedule with the name {}. If that is the same job, for example from before separate users were turned on, "
+    "an operator must delete it first, or the job would run twice. Otherwise choose another --name."
+)
 
 
 class SchedulesMaster(Protocol):
@@ -168,7 +172,7 @@ class Schedules:
             raise ScheduleError(409, str(error)) from None
         previous = cluster.schedules.get(requested.name)
         if previous and not previous.removed_owner and context.users is not None and runs_as(previous.owner) != requested.owner:
-            raise ScheduleError(409, f"The name {requested.name} is not available. Choose another --name.")
+            raise ScheduleError(409, NAME_TAKEN.format(requested.name))
         if why := limits.problem(requested, cluster.schedules, settings.uploads, share_of(settings.uploads)):
             raise ScheduleError(409, why)
         run = rules.describe_run(requested, parse_description(dict(requested.submission)), context.now_s, context)
@@ -177,8 +181,8 @@ class Schedules:
             raise ScheduleError(409, answer.message)
         return answer.warning
 
-    async def deploy(self, requested: Schedule) -> tuple[Status, str]:
-        """Create or update a schedule. Return its status, and a warning or ""."""
+    async def deploy(self, requested: Schedule) -> Change:
+        """Create or update a schedule."""
         job_warning = self.validate(requested)
         submission, secrets_warning = self._without_secrets(requested)
         context = self._context()
@@ -187,7 +191,8 @@ class Schedules:
         # The caller has just verified the copies of these files.
         counts = {digest: count for digest, count in self.file_copies.counts.items() if digest not in schedule.files}
         self.file_copies = replace(self.file_copies, counts=counts)
-        return await self._commit(schedule, context), f"{secrets_warning} {job_warning}".strip()
+        omitted_time = _omitted_time(previous, schedule) if previous else None
+        return Change(await self._commit(schedule, context), omitted_time, f"{secrets_warning} {job_warning}".strip())
 
     def _without_secrets(self, schedule: Schedule) -> tuple[Mapping[str, Json], str]:
         """Return a schedule's submission without the secrets that the workers supply, and a warning or ""."""
@@ -215,15 +220,15 @@ class Schedules:
         context = self._context()
         return await self._commit(replace(self._get(name, context), paused=True), context)
 
-    async def resume(self, name: str) -> tuple[Status, str]:
-        """Continue from the current time. Return the status, and the time of the newest omitted occurrence or ""."""
+    async def resume(self, name: str, by_operator: bool) -> Change:
+        """Continue from the current time."""
         context = self._context()
         previous = self._get(name, context)
-        schedule = rules.resume(previous, context)
+        blocker = rules.blocker(previous, context)
+        schedule = previous if blocker and blocker.needs_operator and not by_operator else rules.resume(previous, context)
         if blocker := rules.blocker(schedule, context):
             raise ScheduleError(409, f"The schedule {name} cannot be resumed, because {blocker.reason}; {blocker.fix}.")
-        omitted_s = cron.latest_due(schedule.cron, schedule.time_zone, previous.cursor_s, schedule.cursor_s)
-        return await self._commit(schedule, context), "" if omitted_s is None else status.format_time(schedule, omitted_s)
+        return Change(await self._commit(schedule, context), _omitted_time(previous, schedule))
 
     async def delete(self, name: str) -> None:
         """Delete a schedule. An active run continues."""
@@ -246,6 +251,8 @@ class Schedules:
         answer = await self._master.submit(replace(run, submitted_by=audit.current().name or run.submitted_by), run_id)
         if answer.ok:
             await self._record_manual_run(name, scheduled_s, answer.id)
+        if scheduled_s > context.now_s:
+            answer = replace(answer, warning=f"The scheduled time is in the future. {answer.warning}".strip())
         return answer, status.format_time(schedule, scheduled_s)
 
     async def _record_manual_run(self, name: str, scheduled_s: int, driver_id: str) -> None:
@@ -257,6 +264,11 @@ class Schedules:
         except (NotAlive, NotDurable) as error:
             error.uncertain = True  # The driver is stored.
             raise
+
+
+def _omitted_time(previous: Schedule, changed: Schedule) -> str | None:
+    omitted_s = rules.newest_omitted(previous, changed)
+    return None if omitted_s is None else status.format_time(previous, omitted_s)
 
 
 def _select_time(schedule: Schedule, time: str, now_s: int) -> int:

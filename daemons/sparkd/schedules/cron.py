@@ -58,13 +58,18 @@ def _invalid(cron: str, why: str) -> CronError:
     return CronError(f"The schedule {cron[:MAX_LENGTH]!r} is not valid: {why}. {_EXAMPLE}")
 
 
+def _for_cronsim(cron: str) -> str:
+    # cronsim reads SUN as 0, and would reject SAT-SUN as a descending range.
+    return re.sub(r"(?i)(?<!SUN)-SUN\b", "-7", ALIASES.get(cron, cron))
+
+
 # The leader asks for the occurrence after each schedule's cursor once per second.
 @lru_cache(maxsize=4096)
 def next_after(cron: str, zone: str, after_s: int) -> int:
     """Return the first occurrence that is later than `after_s`. Raises CronError."""
     start = local_time(zone, after_s)
     try:
-        for candidate in CronSim(ALIASES.get(cron, cron), start):
+        for candidate in CronSim(_for_cronsim(cron), start):
             # In the second pass of a repeated hour, cronsim first returns a time of the first pass.
             if candidate.timestamp() > after_s:
                 return int(candidate.timestamp())
@@ -117,8 +122,10 @@ def validate(cron: str, zone: str, now_s: int) -> None:
     if len(fields) != len(_FIELD_SIZES):
         raise _invalid(cron, "it needs five fields, which are the minute, the hour, the day of the month, the month and the weekday")
     _, _, day, _, weekday = fields
-    # Cron runs such a job on the days that match either field, which is rarely the intention.
-    if not day.startswith("*") and not weekday.startswith("*"):
+    if "?" in cron:
+        raise _invalid(cron, "write * instead of ?")
+    # Cron combines two day fields with "or", or with "and" if one starts with *. Neither is usually the intention.
+    if "*" not in (day, weekday):
         raise _invalid(cron, "set either the day of the month or the weekday; for the first Monday of a month, write MON#1")
     for field, size in zip(fields, _FIELD_SIZES, strict=True):
         if any(int(step) > size for step in re.findall(r"/([0-9]+)", field)):

@@ -28,6 +28,15 @@ class Wait:
 
 
 @dataclass(frozen=True, slots=True)
+class Change:
+    """The result of a deployment or a resumption. `omitted_time` is the newest occurrence that the change has skipped."""
+
+    status: Status
+    omitted_time: str | None
+    warning: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class FileCopies:
     """The number of masters that have each file of the schedules, by hash. `required` is 1 if uploads need no second copy."""
 
@@ -72,6 +81,7 @@ class Status:
     reason: str
     healthy: bool
     problems: tuple[Problem, ...]
+    due_time: str | None
     next_run_ms: int | None
     next_times: tuple[str, ...]
     last_success_ms: int | None
@@ -84,6 +94,7 @@ def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: Fi
     blocker = rules.blocker(schedule, context)
     is_active = not schedule.paused and not blocker
     upcoming = _next_times(schedule, context) if is_active else []
+    due_s = rules.due(schedule, context)
     problems = tuple(_find_problems(schedule, context, wait, copies))
     runs = tuple(_describe_run(schedule, result, context) for result in reversed(schedule.results))
     return Status(
@@ -98,6 +109,7 @@ def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: Fi
         reason=blocker.reason if blocker else _waiting_reason(schedule, context, wait),
         healthy=not problems,
         problems=problems,
+        due_time=None if due_s is None else format_time(schedule, due_s),
         next_run_ms=1000 * upcoming[0] if upcoming else None,
         next_times=tuple(format_time(schedule, unix_s) for unix_s in upcoming),
         last_success_ms=schedule.last_success_ms,

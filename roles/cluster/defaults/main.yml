@@ -167,7 +167,7 @@ cluster_bundle: "" # Directory of an offline bundle that playbooks/bundle.yml wr
 spark_forget_masters: [] # Permanently removed masters, as their cluster_address with an optional port.
 spark_forget_recovery_mount: "" # A mount point of spark_recovery_directory that you have removed on purpose. Set it with -e for one run.
 cluster_repeat_checks: false # Repeat the network test, the verification and the check of the S3 locations on unchanged hosts.
-accept_driver_loss: false # Allow a planned leader change with Apache's daemons even if active drivers would be lost.
+accept_driver_loss: false # Allow a change that loses active drivers or schedules.
 # Allow a change of spark_daemons, of Spark's minor version or of the security settings even if running applications would fail or lose
 # executors.
 accept_application_loss: false

@@ -627,7 +627,9 @@ argument_specs:
         type: bool
         default: false
       accept_driver_loss:
-        description: Allow a planned leader change with Apache's daemons even if active drivers would be lost.
+        description: >-
+          Allow a change that loses active drivers or schedules. Examples are a planned leader change with Apache's daemons, and a move of
+          the state store.
         type: bool
         default: false
       accept_application_loss:

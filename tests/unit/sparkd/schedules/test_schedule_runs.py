@@ -233,6 +233,24 @@ def test_an_edit_starts_no_past_occurrence(world):
     assert world.at("05:00", day=2) == [TONIGHT, time_of("05:00", 2)]
 
 
+def test_an_edit_records_a_waiting_occurrence_as_missed(world):
+    world.deploy()
+    world.client().submit(JOB | {"exclusive": "nightly"}, "rerun")
+    world.at("02:05")
+    assert world.deploy()["due_time"] == TONIGHT
+    assert world.deploy("0 5 * * *")["omitted_time"] == TONIGHT
+    assert world.history() == [(TONIGHT, "MISSED")] and world.problems() == {"schedule_missed": False}
+
+
+def test_a_failed_run_for_another_date_is_no_problem(world):
+    world.deploy()
+    assert world.client().run_schedule("nightly", "past", "2020-01-01")["warning"] == ""
+    world.finish("FAILED")
+    assert "future" in world.client().run_schedule("nightly", "future", "2099-01-01")["warning"]
+    world.finish("FAILED")
+    assert world.problems() == {}
+
+
 def test_an_edit_applies_to_the_next_occurrence(world):
     world.deploy()
     world.deploy("30 1 * * *")

@@ -51,7 +51,8 @@ def test_a_restored_schedule_starts_nothing_until_a_user_confirms_it(world, acti
     assert world.at("12:00", day=90) == []
     assert world.problems() == {"schedule_blocked": True}
     assert status_of(lambda: world.client().run_schedule("nightly", "id")) == 409
-    world.deploy() if action == "deploy" else world.client().resume_schedule("nightly")
+    change = world.deploy() if action == "deploy" else world.client().resume_schedule("nightly")
+    assert change["omitted_time"] == time_of("02:00", 90)
     assert world.at("12:01", day=90) == []
     assert world.at("02:00", day=91) == [time_of("02:00", 91)]
 
@@ -309,8 +310,10 @@ def test_a_new_generation_blocks_the_schedule_until_it_is_resumed(users_world):
     renewed = replace(ADA, secret="the next generation")
     users_world.set_users(renewed, OLGA)
     users_world.fail_over()
-    assert users_world.at("02:00") == [] and "credentials" in users_world.status()["reason"]
-    users_world.client(renewed).resume_schedule("nightly")
+    assert users_world.at("02:00") == [] and "secret of its owner" in users_world.status()["reason"]
+    # The client could also be a namesake, if the leader has missed the owner's removal.
+    assert status_of(lambda: users_world.client(renewed).resume_schedule("nightly")) == 409
+    users_world.operator.resume_schedule("nightly")
     assert users_world.at("02:00", day=2) == [time_of("02:00", 2)]
 
 
@@ -335,6 +338,7 @@ def test_a_deployment_updates_an_owned_schedule_after_separate_users_are_turned_
     world.worker = replace(world.worker, features=world.worker.features[:-1])
     world.changes = {"uploads": world.changes["uploads"]}
     world.fail_over()
-    assert world.at("02:00") == [TONIGHT]
+    assert "turned off" in world.status()["reason"]
     assert not world.deploy()["created"]
+    assert world.at("02:00") == [TONIGHT]
     assert len(world.client().schedules()) == 1
