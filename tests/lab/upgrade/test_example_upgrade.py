@@ -56,7 +56,10 @@ def kill_the_leader(lab):
 def create_schedules(lab):
     """Create a paused schedule with files, and a schedule that keeps running."""
     lab.shared_directory("jobs/scheduled")
-    program = ["--working-dir", ".", "--py", "load.py", "--", "/srv/shared/jobs/scheduled"]
+    # The other jobs upload the same project, so only this file shows whether the masters keep a schedule's files.
+    own_file = lab.directory / "nightly.txt"
+    own_file.write_text("Only the schedule uploads this file.\n")
+    program = ["--upload", "--files", own_file, "--working-dir", ".", "--py", "load.py", "--", "/srv/shared/jobs/scheduled"]
     lab.submit("--schedule", "0 2 * * *", "--name", "nightly", "--timeout", "1h", *ONE_CORE, *program, cwd=PROJECT)
     lab.client.pause_schedule("nightly")
     lab.submit("--schedule", "* * * * *", "--name", "minutely", "--timeout", "1m", "--memory", "64m", "--", "true")
