@@ -94,7 +94,7 @@ CASES: dict[str, tuple[Mapping[str, str], Mapping[str, str], list[str]]] = {
     "a supervised driver is ERROR": (SPARKD, {"sparkd_drivers_supervised_errors{}": ALWAYS}, ["SparkSupervisedDriverError"]),
     "a named job has failed": (SPARKD, {'sparkd_exclusive_job_failed{name="nightly"}': "_x200 1 stale"}, ["SparkExclusiveJobFailed"]),
     "a schedule is unhealthy": (SPARKD, {'sparkd_schedule_healthy{name="nightly"}': "1x100 0x140"}, ["SparkScheduleUnhealthy"]),
-    "a schedule has recovered": (SPARKD, {'sparkd_schedule_healthy{name="nightly"}': "0x236 1x4"}, []),
+    "a schedule is paused for 3 minutes": (SPARKD, {'sparkd_schedule_healthy{name="nightly"}': "1x100 0x11 1x127"}, []),
     "a driver is in a crash loop": (SPARKD, {"sparkd_drivers_crash_looping{}": ALWAYS}, ["SparkDriverCrashLooping"]),
     "a driver had its last restart 6 minutes ago": (SPARKD, {"sparkd_drivers_crash_looping{}": "0x215 1x24"}, []),
     "a submission waits": (SPARKD, {"sparkd_drivers_waiting_oldest_seconds{}": "0+15x240"}, ["SparkSubmissionWaits"]),
