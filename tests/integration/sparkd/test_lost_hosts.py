@@ -1,10 +1,10 @@
 """The load that the executor plugin LostHosts puts on a driver. The lab scenarios test the plugin with real executors."""
 
-import os
 from pathlib import Path
 
 import pytest
 from java_programs import java
+from pyspark_apps import spark_home
 
 import sparkd
 from sparkd.up import free_ports
@@ -19,12 +19,10 @@ BYTES_PER_S = 128 * 1024
 
 @pytest.mark.gate
 @pytest.mark.parametrize("map_outputs", [10, 2000])
-def test_200_blocked_executors_limit_their_queries_and_then_abandon_their_fetches(map_outputs):
-    if "SPARK_HOME" not in os.environ:
-        pytest.skip("no Spark: set SPARK_HOME")
+def test_200_blocked_executors_limit_their_queries_and_then_abandon_their_fetches(map_outputs, tmp_path):
     (closed_port,) = free_ports(1)
     arguments = map(str, (JAR, closed_port, EXECUTORS, map_outputs))
-    lines = java(Path(os.environ["SPARK_HOME"], "jars"), "BlockedExecutors.java", *arguments)
+    lines = java(spark_home(tmp_path) / "jars", "BlockedExecutors.java", *arguments)
     result = {name: float(value) for name, value in (line.split("=") for line in lines)}
     print(result)
 
