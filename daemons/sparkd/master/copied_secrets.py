@@ -21,12 +21,17 @@ from ..spark_peers.auth_secret import replace_strings
 def without_copied_secrets(
     description: DriverDescription, workers: Iterable[Worker], *cluster_secrets: bytes
 ) -> tuple[DriverDescription, str]:
+    """Apply `without_supplied_secrets` to a driver that inherits the cluster's defaults. Other drivers get no secrets from a worker."""
+    return without_supplied_secrets(description, workers, *cluster_secrets) if description.inherits_defaults else (description, "")
+
+
+def without_supplied_secrets(
+    description: DriverDescription, workers: Iterable[Worker], *cluster_secrets: bytes
+) -> tuple[DriverDescription, str]:
     """Return a driver without the secrets that all workers supply, and a warning if only some workers supply one of its secrets.
 
     During a rotation, a worker's fingerprints may use any of the `cluster_secrets`.
     """
-    if not description.inherits_defaults:
-        return description, ""
     candidates = [worker.info for worker in workers if _may_run(worker, description)]
     copies = {}
     warning = ""
