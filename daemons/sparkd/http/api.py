@@ -164,7 +164,7 @@ class _Api:
         self._pacer = pacer
         self._progress = progress
         self.uploads = Uploads(daemon)
-        self.schedules = ScheduleRoutes(daemon, self.uploads, self._body)
+        self.schedules = ScheduleRoutes(daemon, self.uploads, self.cluster, self._body)
         self._files = FileRelay(daemon.settings)
         self._long_polls = log_relay.long_poll_slots(daemon.settings.rest.max_connections)
 

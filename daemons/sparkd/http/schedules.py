@@ -49,16 +49,11 @@ def list_statuses(daemon: MasterInterface, cluster: Cluster) -> Steps[list[Statu
 class ScheduleRoutes:
     """The handlers. They raise BadBody, BadDescription, ScheduleError, NotAlive and NotDurable."""
 
-    def __init__(self, daemon: MasterInterface, uploads: Uploads, read_body: ReadBody) -> None:
+    def __init__(self, daemon: MasterInterface, uploads: Uploads, cluster: Callable[[], Cluster], read_body: ReadBody) -> None:
         self._daemon = daemon
         self._uploads = uploads
+        self._cluster = cluster  # Raises NotAlive unless this master leads.
         self._read_body = read_body
-
-    def _cluster(self) -> Cluster:
-        cluster = self._daemon.cluster()
-        if cluster is None:
-            raise NotAlive(self._daemon.status(), self._daemon.leader())
-        return cluster
 
     def _name(self, request: web.Request, may: Callable[[ownership.Client, str], bool]) -> str:
         """Return the name in the request's path, if that schedule exists and the client has the permission."""
