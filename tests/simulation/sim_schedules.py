@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from contextlib import ExitStack
 from dataclasses import replace
 from unittest import mock
@@ -108,4 +107,4 @@ class Schedules(Scenario):
             listed = [time for one in results for time in range(one.get("first_s", one["scheduled_s"]), one["scheduled_s"] + 1, 60)]
             if listed and listed != list(range(listed[0], self.stored[name]["cursor_s"] + 1, 60)):
                 self.runtime.fail(f"the history of {name} repeats or omits an occurrence: {results}")
-            self.sim.counts.update(Counter(result.get("state") for result in results))
+            self.sim.counts.update(result.get("state") for result in results)

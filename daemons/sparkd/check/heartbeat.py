@@ -40,7 +40,7 @@ def read_schedule_urls(path: Path) -> dict[str, str]:
         if not words or words[0].startswith("#"):
             continue
         if len(words) != 2 or name_problem(words[0]) or not is_heartbeat_url(words[1]) or words[0] in urls:
-            raise FileProblem(f"{path}, line {number}: expected the name of a further schedule, a space, and an http:// or https:// URL")
+            raise FileProblem(f"{path}, line {number}: expected NAME URL, with a unique schedule name and an http:// or https:// URL")
         urls[words[0]] = words[1]
     return urls
 

@@ -36,10 +36,12 @@ def problem(schedule: Schedule, existing: Mapping[str, Schedule], store: UploadS
     files = pinned_files(schedules)
     if len(files) > MAX_FILES:
         return f"All schedules together may have {MAX_FILES} uploads. Put the files in a directory, and pass it as --working-dir."
-    owned_files = pinned_files(other for other in schedules if other.owner == schedule.owner) if schedule.owner else {}
-    return _size_problem("all schedules", files, store.max_store_bytes) or _size_problem(
-        f"{schedule.owner}'s schedules", owned_files, user_share_bytes
-    )
+    if why := _size_problem("all schedules", files, store.max_store_bytes):
+        return why
+    if not schedule.owner:
+        return ""
+    owned_files = pinned_files(other for other in schedules if other.owner == schedule.owner)
+    return _size_problem(f"{schedule.owner}'s schedules", owned_files, user_share_bytes)
 
 
 def _size_problem(subject: str, files: Mapping[str, int], capacity: int) -> str:

@@ -164,11 +164,15 @@ def _find_problems(schedule: Schedule, context: Context, wait: Wait | None, copi
         yield Problem("schedule_paused", f"the schedule {name} is paused", f"run `sparkd schedule resume {name}`")
         return
     if blocker := rules.blocker(schedule, context):
-        yield Problem("schedule_blocked", f"the schedule {name} is blocked, because {blocker.reason}", blocker.fix, True)
+        yield Problem(
+            "schedule_blocked", f"the schedule {name} is blocked, because {blocker.reason}", blocker.fix, fails_cluster_check=True
+        )
         return
     if wait and wait.rejected:
         message = f"the leader rejects the runs of the schedule {name} ({wait.reason})"
-        yield Problem("schedule_rejected", message, "repair the cause, or submit the schedule again with other options", True)
+        yield Problem(
+            "schedule_rejected", message, "repair the cause, or submit the schedule again with other options", fails_cluster_check=True
+        )
     yield from _check_files(schedule, copies)
     yield from _check_python(schedule, context)
     yield from _check_delay(schedule, context, wait)
@@ -181,10 +185,12 @@ def _check_files(schedule: Schedule, copies: FileCopies) -> Iterator[Problem]:
     fewest = min((copies.counts.get(digest, required) for digest in schedule.files), default=required)
     if fewest == 0:
         message = f"no running master has all files of the schedule {schedule.name}"
-        yield Problem("schedule_files", message, "submit the schedule again", True)
+        yield Problem("schedule_files", message, "submit the schedule again", fails_cluster_check=True)
     elif fewest < required:
         message = f"only one running master has all files of the schedule {schedule.name}"
-        yield Problem("schedule_files", message, "start a standby and check its free disk space; it then copies the files", True)
+        yield Problem(
+            "schedule_files", message, "start a standby and check its free disk space; it then copies the files", fails_cluster_check=True
+        )
 
 
 def _check_python(schedule: Schedule, context: Context) -> Iterator[Problem]:
@@ -192,7 +198,7 @@ def _check_python(schedule: Schedule, context: Context) -> Iterator[Problem]:
         python = rules.python_of(worker, schedule.submission.get("python_version", ""))
         if python != schedule.python:
             message = f"the schedule {schedule.name} has packages for Python {schedule.python}, but {worker.host} has {python}"
-            yield Problem("schedule_python", message, "submit the schedule again, which rebuilds the packages", True)
+            yield Problem("schedule_python", message, "submit the schedule again, which rebuilds the packages", fails_cluster_check=True)
             return
 
 
