@@ -29,9 +29,9 @@ NO_METADATA = {"AWS_EC2_METADATA_DISABLED": "true"}
 BUCKETS = {"cluster": ("lake", "logs"), "ada": ("private",)}
 
 
-def block(heading, language, addresses=()):
+def block(heading, language, addresses=(), page="data.md"):
     """Return the first code block in a language below a heading, with the example's addresses replaced."""
-    text = re.search(rf"(?s)### {heading}\n.*?```{language}\n(.*?)```", (ROOT / "docs/data.md").read_text())[1]
+    text = re.search(rf"(?s)## {heading}\n.*?```{language}\n(.*?)```", (ROOT / "docs" / page).read_text())[1]
     for example, actual in dict(addresses).items():
         text = text.replace(example, actual)
     assert "example.com" not in text
@@ -42,7 +42,7 @@ def recipes(headings, s3, addresses=()):
     """Return the inventory variables of some recipes."""
     found = [yaml.safe_load(block(heading, "yaml", {"https://s3.example.com": s3.url, **dict(addresses)})) for heading in headings]
     return {name: value for recipe in found for name, value in recipe.items()} | {
-        "spark_connectors": [name for recipe in found for name in recipe["spark_connectors"]],
+        "spark_connectors": [name for recipe in found for name in recipe.get("spark_connectors", ())],
         "spark_defaults": {key: value for recipe in found for key, value in recipe.get("spark_defaults", {}).items()},
         "vault_s3_access_key": s3.keys["cluster"][0],
         "vault_s3_secret_key": s3.keys["cluster"][1],

@@ -105,6 +105,9 @@ spark:
   - paths: [/opt/spark-ha/s3-verification.json]
     task: main.yml
     from: [plugins/modules/host_verify.py]
+  - paths: [/opt/spark-ha/catalog-verification.json]
+    task: catalog.yml
+    from: [plugins/modules/table_catalog.py]
   - paths: [/var/lib/spark-ha/submit-users]
     task: main.yml
     from: [plugins/module_utils/install/secure_accounts.py]
@@ -259,6 +262,9 @@ spark_connect:
   - paths: [/etc/spark/connect.conf, /etc/spark/connect.env, /opt/spark-ha/connect_probe.py]
     task: main.yml
     from: [plugins/action/connect_server.py]
+  - paths: [/opt/spark-ha/connect-cache-cleaner.jar]
+    task: main.yml
+    from: [roles/spark_connect/files/jvm/CacheCleaner.java]
 
 add_workers:
   - paths: [/etc/spark/workers]

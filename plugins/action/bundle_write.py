@@ -83,7 +83,7 @@ class Contents:
             scala = Scala({**{name: variables[name] for name in names}, "spark_artifact": self.sparks[version]})
             self._add_url(scala.archive_urls(), variables["scala_checksum"])
         jars = spark_extras.jars(variables["spark_extra_jars"])
-        if variables["spark_connectors"] and self._is_new(connectors.LOCK):
+        if connectors.selected(variables) and self._is_new(connectors.LOCK):
             earlier = self._writer.directory / connectors.LOCK
             lock = maven.locked(variables, connectors.parse_lock(earlier.read_bytes()) if earlier.is_file() else {})
             self._writer.add_text(connectors.LOCK, connectors.lock_text(lock))

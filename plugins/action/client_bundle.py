@@ -40,6 +40,8 @@ PROXY_UNIT = "sparkd-proxy.service"
 #: This file identifies a directory as a bundle. It comes first, so that the next run accepts a partly written bundle.
 MARKER = ".spark-ha-client"
 PYTHON_CHECK, REQUIREMENTS = "check-python.py", "requirements.txt"
+#: connect.sh selects this file's directory as SPARK_CONF_DIR, because the bundle's own spark-defaults.conf names a master.
+CONNECT_ENV = "connect/spark-env.sh"
 SITE_FILES = ("sparkd_pyspark.py", "sitecustomize.py")
 FILES = (
     MARKER,
@@ -53,6 +55,7 @@ FILES = (
     writes_jar.NAME,
     "token",
     "connect.sh",
+    CONNECT_ENV,
     "connect.token",
     "connectors.sh",
     "connectors.conf",
@@ -111,6 +114,7 @@ class ActionModule(HostAction):
             files[writes_jar.NAME] = Path(writes_jar.PATH).read_bytes()
         if variables["cluster_connect"] and (granted.connect if secure else submits):
             templates.append("connect.sh")
+            files[CONNECT_ENV] = self.render("client/connect-env.sh.j2", files=list(files)).encode()
             files |= {"connect.token": f"{connect_settings.token(granted.connect)}\n".encode()} if secure else {}
         if submits:
             connector_files, with_connectors = self._connectors(properties)
@@ -125,6 +129,7 @@ class ActionModule(HostAction):
         computed |= {"pythons": python.packages, "extra_launchers": python.extra_launchers}
         computed["spark_versions"] = [str(version) for version in (variables["spark_version"], *variables["spark_extra_versions"])]
         computed["hidden_warnings"] = job_defaults.HIDDEN_WARNINGS if adaptive_defaults.PROPERTY in properties else ""
+        computed["connectors"] = connectors.of_version(variables)
         computed |= self._routes()
         if "driver.pem" in files:
             computed["driver_expiry"] = credentials.driver_expiry(files["driver.pem"], self._lifetime())
@@ -259,6 +264,7 @@ class ActionModule(HostAction):
         directory.chmod(0o700)
         for name in changed:
             if name in wanted:
+                (directory / name).parent.mkdir(mode=0o700, exist_ok=True)
                 atomic_files.write(directory / name, wanted[name], 0o600)
             else:
                 (directory / name).unlink()

@@ -21,7 +21,7 @@ class ActionModule(HostAction):
         previous = next((connectors.parse_lock(base64.b64decode(result["content"])) for result in masters if "content" in result), {})
         present = {*variables["ansible_play_hosts_all"], *self.task_vars["groups"].get("preflight_without_python", ())}
         deployed = connectors.entries(entry for part in previous.values() for entry in part["connectors"])
-        if deployed != connectors.entries(variables["spark_connectors"]) and not present >= set(variables["cluster_spark_hosts"]):
+        if deployed != connectors.selected(variables) and not present >= set(variables["cluster_spark_hosts"]):
             raise ValueError(
                 runnable(
                     f"spark_connectors differs from the reachable masters' connectors ({', '.join(deployed) or 'none'}), and all hosts "

@@ -13,6 +13,7 @@ from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
+    connectors,
     daemon_defaults,
     maven,
     spark_extras,
@@ -50,7 +51,7 @@ class ActionModule(HostAction):
         self.mark_encrypted(*MAY_BE_ENCRYPTED)
         jars = spark_extras.jar_paths(spark_extras.jars(variables["spark_extra_jars"]), variables)
         is_forecast = self._task.check_mode and "__spark_connectors" not in self.task_vars  # Preflight predicts restarts without jars.
-        lock = variables["__spark_connectors"]["lock"] if variables["spark_connectors"] and not is_forecast else {}
+        lock = variables["__spark_connectors"]["lock"] if connectors.selected(variables) and not is_forecast else {}
         own = set(map(spark_extras.artifact, jars))  # An extra jar replaces a connector's jar of the same library.
         locked = spark_extras.jar_paths(list(maven.jars(lock, variables["spark_maven_repositories"])), variables) if lock else {}
         jars |= {path: jar for path, jar in locked.items() if spark_extras.artifact(path) not in own}

@@ -16,7 +16,7 @@ from ansible.parsing.vault import EncryptedString
 from ansible.template import Templar
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import property_text, spark_layout
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import property_text, recommended, spark_layout
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret, secrets_in
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import lines as preflight_lines
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import literals as preflight_literals
@@ -210,7 +210,8 @@ class InventoryReader:
         # A boolean value has no such tag, so the tag of its key is needed to find the text that the user wrote.
         scope = {**raw, **self._defaults, **self._internal, **raw, "hostvars": self._hostvars}
         evaluate = HostScope(self._loader, scope, self._specs, raw, self._sources).evaluate
-        results = {name: self._evaluations.get(name, scope, evaluate) for name in (*self._specs, *CONNECTION) if name in scope}
+        names = (*self._specs, *CONNECTION, recommended.ZOOKEEPER_COUNT)
+        results = {name: self._evaluations.get(name, scope, evaluate) for name in names if name in scope}
         for result in results.values():
             self.secrets |= result.secrets
             self._referenced |= result.references

@@ -27,6 +27,8 @@ DEFAULTS = {
     "spark_session_timeout_ms": (4000, 12000),
     "spark_short_lease_ms": (0, 3000),
     "spark_silence_timeout_s": (0, 5),
+    "spark_silence_restarts_drivers": (False, True),
+    "zookeeper_leader_timeout_ms": (0, 4000),
     "zookeeper_session_timeout_max_ms": (6000, 12000),
     "zookeeper_sync_limit": (5, 10),
     "zookeeper_init_limit": (10, 30),
@@ -54,9 +56,10 @@ VALIDATE = {"ansible.builtin.import_role": {"name": "preflight", "tasks_from": "
 LOAD_CLUSTER_ROLE = {"ansible.builtin.import_role": {"name": "cluster"}}
 
 
-def play(directory, tasks, variables, *, with_line=True):
+def play(directory, tasks, variables, *, with_line=True, groups=None):
     """Run tasks for the first host of the README's inventory."""
     inventory = yaml.safe_load(re.search(r"(?s)```yaml\n(.*?)```", (ROOT / "README.md").read_text())[1])
+    inventory |= groups or {}
     if not with_line:
         del inventory["all"]["vars"]["cluster_defaults"]
     inventory["all"]["vars"] |= {"ansible_ssh_executable": failing_ssh(directory), **variables}
@@ -76,8 +79,14 @@ def expect(values):
         ({}, {}),
         (
             {"cluster_defaults": 0.6, "spark_job_limits": "false", "spark_python": "/opt/conda/bin/python"},
-            {"spark_job_limits": False, "spark_python_packages": []},
+            {
+                "spark_job_limits": False,
+                "spark_python_packages": [],
+                "spark_silence_restarts_drivers": False,
+                "zookeeper_leader_timeout_ms": 0,
+            },
         ),
+        ({"spark_silence_timeout_s": 0}, {"spark_silence_timeout_s": 0, "spark_silence_restarts_drivers": False}),
         (
             {"spark_daemons": "apache", "cluster_secure": False, "spark_version": "3.5.9"},
             {
@@ -90,6 +99,7 @@ def expect(values):
                 "spark_session_timeout_ms": 4000,
                 "spark_short_lease_ms": 0,
                 "spark_silence_timeout_s": 0,
+                "spark_silence_restarts_drivers": False,
                 "spark_python_packages": [
                     "pandas>=2.2,<3",
                     "pyarrow>=18,<23",
@@ -100,7 +110,7 @@ def expect(values):
             },
         ),
     ],
-    ids=["readme", "unquoted-with-overrides", "apache-spark-3"],
+    ids=["readme", "unquoted-with-overrides", "no-silence-timeout", "apache-spark-3"],
 )
 def test_the_line_selects_the_recommended_values(tmp_path, variables, differences):
     code, output = play(tmp_path, [VALIDATE, LOAD_CLUSTER_ROLE, expect(WITH_LINE | differences)], variables)
@@ -171,3 +181,10 @@ def test_the_line_with_one_added_property_gives_the_same_files_as_explicit_setti
     assert selected == explicit
     portable = selected["/etc/spark/portable-defaults.conf"]["content"].splitlines()
     assert {"spark.dynamicAllocation.enabled true", "spark.sql.session.timeZone UTC"} <= set(portable)
+
+
+def test_a_single_zookeeper_server_gets_no_silence_timeout(tmp_path):
+    expected = WITH_LINE | {"spark_silence_timeout_s": 0, "spark_silence_restarts_drivers": False}
+    code, output = play(tmp_path, [VALIDATE, LOAD_CLUSTER_ROLE, expect(expected)], {}, groups={"zookeeper": {"hosts": {"spark-a": {}}}})
+    assert code == 0, output
+    assert "the only ZooKeeper server" not in " ".join(output.split())

@@ -20,7 +20,7 @@ def host_variables(cores: int = 8, gib: int = 32, **settings: Any) -> dict[str, 
     """Return a host's variables after preflight, for an inventory with cluster_defaults and `settings`."""
     hosts = inventory(everyone={"cluster_defaults": "0.6", "spark_daemons": "sparkd", **settings})
     variables = {**PLAIN, **hosts.values[HOSTS[0]], "inventory_hostname": "a", "cluster_address": "a", "spark_worker_timeout_s": 15}
-    variables |= {"cluster_master_url": "spark://a:7077", "cluster_leaving_properties": MIGRATION}
+    variables |= {"cluster_master_url": "spark://a:7077", "cluster_leaving_properties": MIGRATION, "_spark_connect_jar": "/cleaner.jar"}
     request = auto_size.request(hosts, HOSTS[0])
     if request:
         hardware = dict.fromkeys(HOSTS, Capacity(cores, gib * 1024))

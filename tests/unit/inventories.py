@@ -49,7 +49,9 @@ def inventory(
     for number, host in enumerate(names):
         own[host] = {"ansible_host": f"192.168.88.{82 + number}", **(everyone or {}), **(hosts or {}).get(host, {})}
         values[host] = {**PLAIN, "spark_daemons": "apache", "cluster_address": host, **own[host]}
-        values[host] |= recommended.select(recommended.VARIABLES, values[host]) | own[host]
+        values[host][recommended.ZOOKEEPER_COUNT] = len(values[host]["zookeeper_external"] or members.get("zookeeper", ()))
+        for row in recommended.VARIABLES:  # A row's condition can read the value of an earlier row.
+            values[host] |= recommended.select([row], values[host]) | own[host]
     return preflight_model.Inventory(
         groups={"all": names, "ungrouped": [], **members}, values=values, given=own, specs=SPECS, lines=LINES, **more
     )

@@ -61,6 +61,15 @@ CONNECTORS = {
         },
         ("spark.delta.", "spark.databricks.delta.", "spark.io.delta."),
     ),
+    # This plugin is not part of delta, because its gRPC and Protocol Buffers would replace the versions in users' own jars.
+    "delta-connect": Connector(
+        # The plugin needs a newer protobuf-java than it declares.
+        {"4.1.0": "io.delta:delta-connect-server_{minor}_{scala}:4.4.1 com.google.protobuf:protobuf-java:3.25.8"},
+        {
+            "spark.connect.extensions.relation.classes": "org.apache.spark.sql.connect.delta.DeltaRelationPlugin",
+            "spark.connect.extensions.command.classes": "org.apache.spark.sql.connect.delta.DeltaCommandPlugin",
+        },
+    ),
     "kafka": Connector({"": "org.apache.spark:spark-sql-kafka-0-10_{scala}:{spark}"}, settings=("spark.kafka.",)),
     "postgresql": Connector({"": "org.postgresql:postgresql:42.7.15"}),
 }

@@ -10,6 +10,7 @@ all:
     cluster_secure: true
     lab_volumes: ["{{ ansible_ssh_private_key_file | dirname }}/shared:/srv/shared"]
     spark_warehouse_dir: /srv/shared/warehouse
+    spark_catalog_url: none
     spark_queues:
       etl: {guarantee: 50}
       default: {guarantee: 50, preemptible: true}

@@ -15,6 +15,7 @@ all:
     spark_python_packages: ["pandas>=2.2,<3", "pyarrow>=18"]
     lab_volumes: ["{{ ansible_ssh_private_key_file | dirname }}/shared:/srv/shared"]
     spark_warehouse_dir: /srv/shared/warehouse
+    spark_catalog_url: none
     spark_history_dir: /srv/shared/history
     spark_history_memory: 384m
     spark_connect_cores: 1

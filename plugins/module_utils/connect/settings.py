@@ -6,7 +6,7 @@ import hmac
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors, job_defaults
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors, job_defaults, recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.computed_sizes import computed_sizes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
@@ -21,6 +21,8 @@ JAR = "jars/spark-connect_*.jar"
 NO_JAR = f"The installed Spark distribution has no Connect server ({JAR})."
 NO_JAR_FIX = f"use a distribution that has it, such as that of spark_source: pypi; or remove the host from the group {GROUP}."
 QUEUE = "spark.executorEnv.SPARKD_QUEUE"
+#: The class in roles/spark_connect/files/cache-cleaner.jar.
+CACHE_CLEANER = "sparkha.CacheCleaner"
 #: The properties that spark_connect_properties must not contain, and the fix for each.
 RESERVED = {
     "spark.app.name": "remove it; preflight recognizes the servers' applications by their name",
@@ -78,7 +80,17 @@ def properties(variables: Variables) -> dict[str, str]:
     result |= {key: value for key, value in changes.items() if value is not None}
     if EXTENSIONS in result:
         result[EXTENSIONS] = configured(result, connectors.of_version(variables))[EXTENSIONS]
-    return result
+    return result | _extended_lists(variables, recommended.explicit_properties(variables) | result)
+
+
+def _extended_lists(variables: Variables, given: Mapping[str, str]) -> dict[str, str]:
+    """Return the lists of jars and classes that the server needs, after the entries that the user has listed."""
+    needed = {"spark.jars": variables["_spark_connect_jar"], "spark.extraListeners": CACHE_CLEANER}
+    lists = {}
+    for key, name in needed.items():
+        listed = [entry.strip() for entry in given.get(key, "").split(",") if entry.strip()]
+        lists[key] = ",".join(dict.fromkeys([*listed, name]))
+    return lists
 
 
 def command(spark_home: str, properties_file: str) -> list[str]:

@@ -9,6 +9,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import CONNECTORS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 
 Variables = Mapping[str, Any]
 
@@ -61,9 +62,20 @@ def release(entry: str, version: str) -> str:
     return str(next(map(releases.get, fitting), ""))
 
 
+def selected(variables: Variables) -> list[str]:
+    """Return the entries of spark_connectors, and the connectors that those entries and the catalog need. Raises ValueError."""
+    names = entries(variables.get("spark_connectors"))
+    if "delta-connect" in names:
+        names.append("delta")
+    if catalog_settings.url_of(variables):
+        names.append("postgresql")
+    return entries(names)
+
+
 def of_version(variables: Variables, version: str = "") -> list[str]:
     """Return the entries that a Spark version gets. The default is spark_version. Raises ValueError."""
-    if not (found := entries(variables.get("spark_connectors"))):
+    found = selected(variables)
+    if not found:
         return []
     version = version or str(variables["spark_version"])
     return [entry for entry in found if release(entry, version) and not mismatch(entry, version, variables["cluster_spark_lines"])]

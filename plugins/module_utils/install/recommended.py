@@ -13,16 +13,18 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import supports_backups
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text, written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
-from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict
+from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 
 Variables = Mapping[str, Any]
 
 VARIABLE = "cluster_defaults"
 #: The known versions, oldest first. The values of a released version must never change.
-VERSIONS = ("0.6",)
+VERSIONS = ("0.6", "0.7")
 #: The inventory line that selects the newest version.
 NEWEST_LINE = f'{VARIABLE}: "{VERSIONS[-1]}"'
+#: The internal variable of the role cluster with the number of ZooKeeper servers.
+ZOOKEEPER_COUNT = "cluster_zookeeper_count"
 
 
 @dataclass(frozen=True)
@@ -52,6 +54,14 @@ def _runs_sparkd(variables: Variables) -> bool:
 def _runs_sparkd_with_zookeeper(variables: Variables) -> bool:
     # A write to a local store does not show that the leader's network works, so an isolated leader would drop healthy hosts sooner.
     return _runs_sparkd(variables) and variables.get("spark_recovery_mode") == "ZOOKEEPER"
+
+
+def _has_one_zookeeper_server(variables: Variables) -> bool:
+    return _runs_sparkd_with_zookeeper(variables) and as_int(variables.get(ZOOKEEPER_COUNT)) == 1
+
+
+def _has_silence_timeout(variables: Variables) -> bool:
+    return _runs_sparkd_with_zookeeper(variables) and bool(as_int(variables.get("spark_silence_timeout_s")))
 
 
 def _supports_backups(variables: Variables) -> bool:
@@ -92,6 +102,12 @@ def _keeps_shuffle_files(variables: Variables) -> bool:
 
 SPARKD = Condition("sparkd", ("spark_daemons",), _runs_sparkd)
 SPARKD_WITH_ZOOKEEPER = Condition("sparkd and ZooKeeper", ("spark_daemons", "spark_recovery_mode"), _runs_sparkd_with_zookeeper)
+ONE_ZOOKEEPER_SERVER = Condition(
+    "sparkd and a single ZooKeeper server", ("spark_daemons", "spark_recovery_mode", ZOOKEEPER_COUNT), _has_one_zookeeper_server
+)
+SILENCE_TIMEOUT = Condition(
+    "sparkd, ZooKeeper and a silence timeout", ("spark_daemons", "spark_recovery_mode", "spark_silence_timeout_s"), _has_silence_timeout
+)
 SPARKD_WITH_STORE = Condition("sparkd, except in the recovery mode `NONE`", ("spark_daemons", "spark_recovery_mode"), _supports_backups)
 MANAGED_PYTHON = Condition("the default `spark_python`", ("spark_python",), _uses_managed_python)
 MANAGED_PYTHON_FOR_SPARK_3 = Condition(
@@ -149,6 +165,17 @@ VARIABLES = (
     Recommendation("0.6", "zookeeper_session_timeout_max_ms", 12000, "Lets ZooKeeper grant the masters a session of that length."),
     Recommendation("0.6", "zookeeper_sync_limit", 10, "Keeps a ZooKeeper server with a busy disk in the ensemble."),
     Recommendation("0.6", "zookeeper_init_limit", 30, "Lets a ZooKeeper server with a busy disk join the ensemble."),
+    Recommendation("0.7", "zookeeper_leader_timeout_ms", 4000, "Replaces a lost or paused ZooKeeper leader sooner."),
+    Recommendation(
+        "0.7",
+        "spark_silence_timeout_s",
+        0,
+        "Keeps the executors of healthy hosts if the network fails on a host with the leader and the only server.",
+        ONE_ZOOKEEPER_SERVER,
+    ),
+    Recommendation(
+        "0.7", "spark_silence_restarts_drivers", True, "Restarts the supervised drivers of a lost or paused host sooner.", SILENCE_TIMEOUT
+    ),
 )
 
 PROPERTIES = (
@@ -184,15 +211,16 @@ def version_of(variables: Variables) -> str:
     return "" if value is None else str(value)
 
 
+def includes(variables: Variables, since: str) -> bool:
+    """Return whether cluster_defaults is the version `since` or a later version."""
+    return version_of(variables) in VERSIONS[VERSIONS.index(since) :]
+
+
 def select(table: Iterable[Recommendation], variables: Variables) -> dict[str, Any]:
     """Return the values of the rows that apply to a host. No row applies without a known version."""
-    version = version_of(variables)
-    if version not in VERSIONS:
-        return {}
-    included = VERSIONS[: VERSIONS.index(version) + 1]
     values = {}
     for row in table:
-        if row.since in included and (row.condition is None or row.condition.holds(variables)):
+        if includes(variables, row.since) and (row.condition is None or row.condition.holds(variables)):
             values[row.name] = row.value
     return values
 

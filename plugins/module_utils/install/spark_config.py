@@ -27,6 +27,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret, is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_security import is_secure
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import configured
+from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 
 Variables = Mapping[str, Any]
 
@@ -347,6 +348,7 @@ def application_defaults(variables: Variables, event_logs_reachable: bool, machi
             "spark.eventLog.rolling.enabled": False,
         }
     properties |= warehouse_properties(variables)
+    properties |= catalog_settings.properties(variables)
     properties |= job_defaults.properties(variables)
     if variables["spark_tmp_dir"]:
         option = f"-Djava.io.tmpdir={variables['spark_tmp_dir']}"

@@ -112,8 +112,8 @@ def _digest(value: object) -> str:
 
 def _portable_value(variable: str, value: object) -> object:
     """Return a variable's value without the controller's absolute directories, which differ between operators."""
-    if variable == HEARTBEAT_URL:
-        return bool(value)  # A user who can read a digest could otherwise test guesses of the URL.
+    if variable in (HEARTBEAT_URL, "spark_catalog_password"):
+        return bool(value)  # A user who can read a digest could otherwise test guesses of the secret.
     if variable == SCHEDULE_HEARTBEATS:
         return sorted(map(str, value)) if isinstance(value, dict) else []
     if variable == "spark_extra_jars" and isinstance(value, list):

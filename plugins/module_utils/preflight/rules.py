@@ -27,6 +27,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
     security,
     security_settings,
     single_sign_on,
+    table_catalog,
     timers,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import addresses as preflight_addresses
@@ -103,6 +104,7 @@ def check(inventory: Inventory) -> list[Problem]:
         *preflight_history.check(inventory),
         *preflight_connect.check(inventory),
         *preflight_warehouse.check(inventory),
+        *table_catalog.check(inventory),
         *connectors.check(inventory),
         *preflight_lines.check(inventory),
         *preflight_paths.check(inventory),

@@ -45,6 +45,7 @@ CLUSTER_WIDE = (
     "spark_shuffle_port",
     "spark_history_dir",
     "spark_warehouse_dir",
+    "spark_catalog_url",
     "spark_user",
     "spark_uid",
     "spark_gid",

@@ -10,6 +10,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.proper
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_config import WAREHOUSE_KEY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_dict
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 
 VARIABLE = "spark_warehouse_dir"
 #: Matches an absolute path, or the URL of a Hadoop-compatible file system other than file:.
@@ -53,7 +54,8 @@ def _overlapping_appends(inventory: Inventory) -> Iterator[Problem]:
         catalogs = [written(as_dict(mapping) or {}).get("spark.sql.catalogImplementation") for mapping in mappings]
         # sparkd's drivers have a separate staging directory for each write, but only on file: paths.
         unprotected = ("hdfs:",) if inventory.get(hosts[0], "spark_daemons") == "sparkd" else ("/", "hdfs:")
-        if "hive" in catalogs and str(value).startswith(unprotected):
+        has_catalog = "hive" in catalogs or catalog_settings.url_of(inventory.values[hosts[0]])
+        if has_catalog and str(value).startswith(unprotected):
             problem = "Overlapping appends to one table in this warehouse can lose rows, although both report success."
             fix = "run one writer at a time, or use Iceberg on a Spark version that has it (see docs/data.md)."
             yield Problem(hosts, VARIABLE, show(VARIABLE, value), problem, fix, warning=True)

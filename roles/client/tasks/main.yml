@@ -37,7 +37,7 @@
       failed_when: false
 
     - name: Read connectors.lock
-      when: cluster_option.spark_connectors | length > 0
+      when: cluster_has_connectors
       untrusted_file:
         src: "{{ spark_conf_dir }}/connectors.lock"
       register: __client_connectors

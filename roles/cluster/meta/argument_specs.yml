@@ -11,7 +11,7 @@ argument_specs:
         default: spark
       cluster_defaults:
         description: >-
-          Version of the recommended defaults, such as "0.6". They turn on security, computed sizes, job limits and dynamic allocation,
+          Version of the recommended defaults, such as "0.7". They turn on security, computed sizes, job limits and dynamic allocation,
           and explicit variables override them. An empty string selects no version, without the warning of a first deployment.
         type: raw
         default: ""
@@ -188,8 +188,8 @@ argument_specs:
         default: false
       spark_connectors:
         description: >-
-          Connectors for all applications, with their dependencies. An entry is s3, iceberg, delta, kafka, postgresql, or Maven coordinates
-          as GROUP:ARTIFACT:VERSION[:CLASSIFIER].
+          Connectors for all applications, with their dependencies. An entry is s3, iceberg, delta, delta-connect, kafka, postgresql, or Maven
+          coordinates as GROUP:ARTIFACT:VERSION[:CLASSIFIER].
         type: list
         elements: str
         default: []
@@ -239,6 +239,15 @@ argument_specs:
           Location of the tables that applications save (spark.sql.warehouse.dir). It must be a Hadoop URL, or a directory that is mounted
           on all workers and Connect hosts. If empty, each driver uses spark-warehouse in its working directory, which executors on other
           hosts do not share.
+        default: ""
+      spark_catalog_url:
+        description: >-
+          PostgreSQL database for the catalog of tables that all jobs and Connect servers share, as
+          postgresql://USER@HOST[:PORT][,HOST]/DATABASE. The default user is spark. If empty, each driver has a temporary catalog. The
+          value none selects such catalogs deliberately.
+        default: ""
+      spark_catalog_password:
+        description: Password of the user in spark_catalog_url. Every job can read it.
         default: ""
       spark_history_url:
         description: >-
@@ -532,6 +541,12 @@ argument_specs:
         description: Number of ticks that a follower may lag before the leader drops it. Sets syncLimit in zoo.cfg.
         type: int
         default: 5
+      zookeeper_leader_timeout_ms:
+        description: >-
+          Milliseconds after which the followers leave a silent ZooKeeper leader and elect another. A slow disk does not make the leader
+          silent, but a paused host does. The minimum is two ticks. With 0, or with ZooKeeper 3.5, only zookeeper_sync_limit applies.
+        type: int
+        default: 0
       java_home:
         description: JAVA_HOME of an existing JRE on the hosts. If empty, a JRE is found or installed. Sets JAVA_HOME.
         type: str
@@ -623,7 +638,7 @@ argument_specs:
         type: str
       cluster_repeat_checks:
         description: >-
-          Repeat the network test, the verification and the check of the S3 locations on unchanged hosts. Set it with -e for one run.
+          Repeat the network test, the verification and the checks of the S3 locations and the catalog on unchanged hosts. Set it with -e for one run.
         type: bool
         default: false
       accept_driver_loss:

@@ -21,10 +21,12 @@ _destroy_spark_paths:
   - /opt/spark-ha/deployment.json
   - /opt/spark-ha/verification.json
   - /opt/spark-ha/s3-verification.json
+  - /opt/spark-ha/catalog-verification.json
   - /opt/spark-ha/disks.json
   - /opt/spark-ha/prepare-disks.py
   - /opt/spark-ha/network-test
   - /opt/spark-ha/connect_probe.py
+  - /opt/spark-ha/connect-cache-cleaner.jar
   - /opt/spark-ha/class_archive.py
   - /opt/spark-ha/class_archive.sh
   - /usr/local/bin/sparkd

@@ -49,7 +49,25 @@
 
 - name: Install spark_connectors
   ansible.builtin.include_tasks: {file: connectors.yml, apply: {tags: [spark_configure]}}
-  when: cluster_option.spark_connectors | length > 0
+  when: cluster_has_connectors
+  tags: [spark_configure]
+
+# A wrong password must not reach the configuration, from which new jobs would read it immediately.
+- name: Test the login to the catalog's database after a change of its settings
+  become: true
+  table_catalog:
+    step: login
+    url: "{{ spark_catalog_url }}"
+    password: "{{ spark_catalog_password }}"
+    warehouse: "{{ spark_warehouse_dir }}"
+    user: "{{ spark_user }}"
+    spark_home: "{{ _spark_version_dir }}"
+    conf_dir: "{{ spark_conf_dir }}"
+    java: "{{ cluster_spark_java }}"
+    repeat: "{{ cluster_option.cluster_repeat_checks }}"
+  when: cluster_has_catalog and inventory_hostname in cluster_warehouse_hosts and not ansible_check_mode
+  register: __spark_catalog_login
+  any_errors_fatal: true
   tags: [spark_configure]
 
 - name: Configure Spark
@@ -68,6 +86,11 @@
     repeat: "{{ cluster_option.cluster_repeat_checks }}"
   when: __spark_connectors.s3_locations | default({}) | length > 0 and not ansible_check_mode
   any_errors_fatal: true
+  tags: [spark_configure]
+
+- name: Prepare the catalog
+  ansible.builtin.include_tasks: {file: catalog.yml, apply: {tags: [spark_configure]}}
+  when: __spark_catalog_login.tested | default(false)
   tags: [spark_configure]
 
 - name: Build the class data archives, which takes about a minute after a change of Java, Spark or the extra jars

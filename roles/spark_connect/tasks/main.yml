@@ -1,4 +1,16 @@
 ---
+- name: Install the listener that clears the cache after the last session
+  when: cluster_is_connect
+  become: true
+  ansible.builtin.copy:
+    src: cache-cleaner.jar
+    dest: "{{ _spark_connect_jar }}"
+    owner: root
+    group: root
+    mode: "0644"
+  register: __spark_connect_jar
+  tags: [spark_connect_configure]
+
 - name: Write spark-connect.service, connect.conf and a secure cluster's TLS proxy and token files
   when: cluster_is_connect
   become: true
@@ -11,5 +23,5 @@
   vars:
     _service_spec: "{{ _spark_connect_service }}"
     _service_operation: converge
-    _service_refresh: "{{ __spark_connect_files | default({}) is changed }}"
+    _service_refresh: "{{ __spark_connect_files | default({}) is changed or __spark_connect_jar | default({}) is changed }}"
   tags: [spark_connect_run]

@@ -12,7 +12,6 @@ zookeeper_java_opts: "" # Additional JVM options for the server.
 zookeeper_properties: {} # Additional zoo.cfg settings that have no variable. Settings that the role already writes are rejected.
 zookeeper_log_level: INFO # Log level of the server, which logs to the systemd journal.
 zookeeper_tick_time_ms: 1000 # ZooKeeper's basic time unit in milliseconds. Sets tickTime in zoo.cfg.
-zookeeper_leader_timeout_ms: 0 # Milliseconds after which the followers leave a silent ZooKeeper leader and elect another.
 zookeeper_session_timeout_min_ms: 0 # Minimum session timeout in milliseconds. 0 means two ticks. Sets minSessionTimeout in zoo.cfg.
 zookeeper_client_address: "" # Address on which the server accepts clients.
 zookeeper_max_client_connections: 200 # Maximum number of connections from one client address.

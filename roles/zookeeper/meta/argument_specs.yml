@@ -51,12 +51,6 @@ argument_specs:
         description: ZooKeeper's basic time unit in milliseconds. Sets tickTime in zoo.cfg.
         type: int
         default: 1000
-      zookeeper_leader_timeout_ms:
-        description: >-
-          Milliseconds after which the followers leave a silent ZooKeeper leader and elect another. A slow disk does not make the leader
-          silent, but a paused host does. The minimum is two ticks. With 0, or with ZooKeeper 3.5, only zookeeper_sync_limit applies.
-        type: int
-        default: 0
       zookeeper_session_timeout_min_ms:
         description: Minimum session timeout in milliseconds. 0 means two ticks. Sets minSessionTimeout in zoo.cfg.
         type: int

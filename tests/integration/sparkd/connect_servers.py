@@ -24,6 +24,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import spark_properties
 
 ROOT = Path(__file__).resolve().parents[3]
+JAR = ROOT / "roles/spark_connect/files/cache-cleaner.jar"
 CLIENT_PACKAGES = ("grpcio", "grpcio-status", "googleapis-common-protos", "pandas<3", "pyarrow", "zstandard", "pyyaml")
 #: The client evaluates one expression per input line, and prints the result or the error.
 CLIENT = """\
@@ -97,7 +98,8 @@ class Processes(contextlib.ExitStack):
         conf = self.directory / variables["inventory_hostname"]
         environ = environment(self.home, conf, defaults) | ({probe.TOKEN_VARIABLE: token} if token else {})
         merged = conf / "spark.conf"
-        merged.write_text((conf / "spark-defaults.conf").read_text() + spark_properties(settings.properties(variables)))
+        own = settings.properties({**variables, "_spark_connect_jar": str(JAR)})
+        merged.write_text((conf / "spark-defaults.conf").read_text() + spark_properties(own))
         watchdog = shlex.join([sys.executable, "-I", probe.__file__, str(settings.server_port(variables)), "3"])
         script = f"{watchdog} & exec {shlex.join(settings.command(str(self.home), str(merged)))}"
         return self._start(conf.name, ["sh", "-c", script], env=environ, cwd=conf)

@@ -134,3 +134,27 @@ def test_a_secure_address_fails_over_once_and_requires_the_token(cluster: LocalC
     first.send_signal(signal.SIGCONT)
     until(lambda: "/a is UP" in (tmp_path / "balancer.log").read_text(), MARGIN_S, processes.logs)
     assert processes.client("later", bundle).evaluate(SERVER_NAME) == settings.application_name("b")
+
+
+def test_the_cache_lasts_until_the_last_user_session_closes(cluster: LocalCluster, processes: Processes, tmp_path: Path) -> None:
+    host, delivered = host_variables("a", secure=False), tmp_path / "delivered"
+    processes.server(host, spark_defaults(cluster))
+    until(lambda: not probe.problem("127.0.0.1", host["spark_connect_port"]), MARGIN_S, processes.logs)
+    bundle = start_balancer(processes, [host], secure=False)
+    rows = f"spark.read.text('{delivered}')"
+    abandoned_probe = (
+        f"(probe := SparkSession.builder.remote('sc://127.0.0.1:{host['spark_connect_port']}/;user_id=readiness-check').create())"
+    )
+    delivered.mkdir()
+    (delivered / "day1.txt").write_text("row\n" * 1000)
+
+    first, second = processes.client("first", bundle), processes.client("second", bundle)
+    assert first.evaluate(f"{rows}.cache().count()") == 1000, processes.logs()
+    assert second.evaluate(f"{abandoned_probe}.version") == second.evaluate("spark.version")
+    assert second.evaluate("spark.stop()") is None
+    (delivered / "day2.txt").write_text("row\n" * 1000)
+    assert not probe.problem("127.0.0.1", host["spark_connect_port"])
+    assert first.evaluate(f"{rows}.count()") == 1000
+
+    next_session = "(spark.stop(), spark := SparkSession.builder.getOrCreate())"
+    assert first.evaluate(f"{next_session} and {rows}.count()") == 2000

@@ -6,6 +6,7 @@ from labs import Scenario
 VARIABLES = {
     # Different account ids cause errors only on a shared directory.
     "spark_warehouse_dir": "/srv/shared/warehouse",
+    "spark_catalog_url": "none",
     # One worker must hold a job and the Connect server's executor, whatever the size of this machine.
     "spark_connect_cores": 1,
     "spark_worker_cores": 3,

@@ -45,7 +45,7 @@ class Servers:
 
 
 @contextlib.contextmanager
-def deploy_with_recipes(lab: Lab, directory: Path, headings: list[str]):
+def deploy_with_recipes(lab: Lab, directory: Path, headings: list[str], overrides: dict | None = None):
     """Start S3 and PostgreSQL, deploy the cluster with some recipes of docs/data.md, and yield the `Servers`."""
     password = secrets.token_hex()
     with (
@@ -53,7 +53,7 @@ def deploy_with_recipes(lab: Lab, directory: Path, headings: list[str]):
         data_servers.postgresql(directory / "postgresql.log", GATEWAY, password, DATABASE_SETUP) as database,
     ):
         recipes = data_servers.recipes(headings, s3, {"db.example.com": database})
-        lab.set_variables(recipes | {"vault_catalog_password": password, "spark_environment": ENVIRONMENT})
+        lab.set_variables(recipes | {"vault_catalog_password": password, "spark_environment": ENVIRONMENT} | (overrides or {}))
         lab.deploy()
         lab.write_bundle("bob")
         yield Servers(s3, database, password, recipes)

@@ -18,6 +18,7 @@ from pyarrow.dataset import dataset
 from s3_jobs import APPENDED, append_twice, client_environment, install, kill_and_repeat_append, local_submit
 from unshared_cluster import UnsharedCluster
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 from sparkd.config import files
 
 from .data_services import HERE, QUICK
@@ -64,14 +65,13 @@ def installations(tmp_path_factory):
     ):
         patch.setenv("JAVA_TOOL_OPTIONS", QUICK, prepend=" ")
         catalog_recipe = recipes(["One catalog"], s3, {"db.example.com": database})
-        catalog = catalog_recipe["spark_defaults"]
-        catalog["spark.hadoop.javax.jdo.option.ConnectionPassword"] = password
+        catalog = catalog_settings.properties(catalog_recipe | {"spark_catalog_password": password})
 
         def get(version):
             if version not in installed:
                 headings = ["S3", "Delta Lake"] if version == "4.3.0" else ["S3", "Iceberg", "Delta Lake"]
                 variables = recipes(headings, s3, {"db.example.com": database})
-                variables["spark_connectors"] += catalog_recipe["spark_connectors"]
+                variables["spark_connectors"].append("postgresql")
                 variables |= {"spark_version": version, "vault_catalog_password": password}
                 installed[version] = Spark(version, install(tmp_path_factory.mktemp("spark"), variables), s3, catalog)
             return installed[version]

@@ -5,6 +5,7 @@ The tests run in order on one lab. Users keep the previous release's sparkd and 
 
 import re
 import shlex
+import textwrap
 import time
 
 import pytest
@@ -26,7 +27,7 @@ for unit in spark-master spark-worker; do test $(stat -c %Y /run/$unit/started-w
 def settings_in_the_changelog(sign):
     """Return the variables that the changelog's first diff adds (+) or removes (-)."""
     diff = re.search(r"(?s)```diff\n(.*?)```", (ROOT / "CHANGELOG.md").read_text())[1]
-    return yaml.safe_load("\n".join(line[1:] for line in diff.splitlines() if line.startswith(sign))) or {}
+    return yaml.safe_load("\n".join(line[1:] for line in textwrap.dedent(diff).splitlines() if line.startswith(sign))) or {}
 
 
 def deployment_warnings(lab):

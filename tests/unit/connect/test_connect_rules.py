@@ -5,7 +5,9 @@ from __future__ import annotations
 import re
 import socket
 import threading
+import zipfile
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -21,12 +23,13 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules i
 
 WITH = {**LAB, "spark_connect": ["edge"]}
 SECURE = {"cluster_secure": True, "spark_daemons": "sparkd"}
-WAREHOUSE = {"spark_warehouse_dir": "/mnt/warehouse"}
+JAR = {"_spark_connect_jar": "/opt/cleaner.jar"}
+WAREHOUSE = {"spark_warehouse_dir": "/mnt/warehouse", "spark_catalog_url": "none"}
 
 
 def test_a_secure_server_listens_only_on_loopback() -> None:
     host = {**PLAIN, "inventory_hostname": "a", "cluster_address": "a", "spark_connect_properties": {"spark.driver.memory": "8g"}}
-    plain, secure = (settings.properties({**host, "cluster_secure": on}) for on in (False, True))
+    plain, secure = (settings.properties({**host, **JAR, "cluster_secure": on}) for on in (False, True))
     assert plain["spark.connect.grpc.binding.port"] == "15002" and "spark.connect.grpc.binding.address" not in plain
     assert (secure["spark.connect.grpc.binding.address"], secure["spark.connect.grpc.binding.port"]) == ("127.0.0.1", "15003")
     assert plain["spark.driver.memory"] == "8g" and settings.QUEUE not in plain
@@ -150,3 +153,18 @@ def test_the_watchdog_terminates_only_a_server_that_has_stopped_working(outcomes
     else:
         with pytest.raises(StopIteration):
             probe.watch(check, lambda: None)
+
+
+def test_the_jar_has_the_current_sources():
+    files = ROOT / "roles/spark_connect/files"
+    with zipfile.ZipFile(files / "cache-cleaner.jar") as jar:
+        built = {Path(name).name: jar.read(name) for name in jar.namelist() if name.endswith(".java")}
+    assert built == {path.name: path.read_bytes() for path in files.glob("jvm/*.java")}, "run scripts/connect-jar"
+
+
+def test_the_cache_cleaner_is_added_to_the_users_jars_and_listeners():
+    host = {**PLAIN, **JAR, "inventory_hostname": "a", "cluster_address": "a"}
+    host |= {"spark_defaults": {"spark.jars": "/opt/my jars/a.jar"}, "spark_connect_properties": {"spark.extraListeners": "a.A, b.B"}}
+    properties = settings.properties(host)
+    assert properties["spark.jars"] == "/opt/my jars/a.jar,/opt/cleaner.jar"
+    assert properties["spark.extraListeners"] == "a.A,b.B,sparkha.CacheCleaner"

@@ -10,7 +10,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.client.setting
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connectors as preflight
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
-from sparkd.config.portability import portable
+from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 from sparkd.core.values import DriverDescription
 from sparkd.processes.launching import driver
 from sparkd.rpc.spark.messages import Command
@@ -83,7 +83,8 @@ def test_the_first_pages_say_that_the_default_spark_has_no_iceberg(path):
 
 def test_a_bundle_gets_no_part_of_the_catalogs_recipe():
     recipe = yaml.safe_load(block("One catalog", "yaml", {"db.example.com": "db"}))
-    assert portable({key: str(value) for key, value in recipe["spark_defaults"].items()}) == {}
+    hand_written = {"spark_defaults": catalog_settings.properties(recipe)}
+    assert with_connectors(hand_written, {}, ["postgresql"]) == {"spark.ha.connectors": "postgresql"}
     assert with_connectors(recipe, {}, ["postgresql"]) == {"spark.ha.connectors": "postgresql"}
 
 
@@ -137,7 +138,8 @@ def test_preflight_reports(variables, name, warning, text):
 
 def test_preflight_accepts_the_connector_and_hand_picked_jars():
     jars = {"spark_warehouse_dir": "s3a://a/b", "spark_extra_jars": ["hadoop-aws-3.5.0.jar", "bundle-2.1.jar", "x_2.13-2.12.jar"]}
-    assert rules.check(inventory(everyone=S3)) == rules.check(inventory(everyone=jars)) == []
+    no_catalog = {"spark_catalog_url": "none"}
+    assert rules.check(inventory(everyone=S3 | no_catalog)) == rules.check(inventory(everyone=jars | no_catalog)) == []
 
 
 @pytest.mark.parametrize("bucket", ["2024", "2024.lake", "lake-2024", "data.example.org"])

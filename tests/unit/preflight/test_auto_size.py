@@ -273,7 +273,7 @@ def test_task_cpus_raise_the_computed_executor_of_connect_and_of_a_bundle():
     variables |= {"cluster_secure": False, "cluster_leaving_properties": {}, "spark_worker_timeout_s": 15}
     variables |= {"spark_auto_size": True, "__preflight_sizes": {"properties": computed}}
     variables |= {"spark_connect_properties": {"spark.task.cpus": 2}, "client_spark_defaults": {"spark.task.cpus": 2}}
-    assert connect_settings.properties(variables)["spark.executor.cores"] == "2"
+    assert connect_settings.properties(variables | {"_spark_connect_jar": "/cleaner.jar"})["spark.executor.cores"] == "2"
     assert bundle_settings.properties(variables, "", False, inherited=computed)["spark.executor.cores"] == "2"
 
 

@@ -17,7 +17,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem
 
-LINE = {"cluster_defaults": "0.6", "spark_daemons": "sparkd"}
+LINE = {"cluster_defaults": "0.7", "spark_daemons": "sparkd"}
 NO_LINE = {"spark_daemons": "sparkd"}
 MASTER = "spark82"
 TIMEOUT = "spark.dynamicAllocation.cachedExecutorIdleTimeout"
@@ -95,16 +95,16 @@ def test_the_line_causes_no_warning(groups, variables):
     assert [*rules.check(checked), *inheritance.advice(checked)] == []
 
 
-@pytest.mark.parametrize("version", ["0.5", "0.6.0", 0.7, "latest", True, False, 0, ["0.6"]])
+@pytest.mark.parametrize("version", ["0.5", "0.6.0", 9.9, "latest", True, False, 0, ["0.6"]])
 def test_an_unknown_version_is_rejected_with_the_known_versions(version):
     problem = one(rules.check(inventory(everyone={"cluster_defaults": version, "spark_separate_users": True})))
     assert (problem.variable, problem.warning) == ("cluster_defaults", False)
-    assert problem.problem.endswith("The known versions are: 0.6.")
+    assert problem.problem.endswith("The known versions are: 0.6, 0.7.")
 
 
 def test_all_hosts_need_the_same_version():
     assert one(rules.check(inventory(everyone=NO_LINE, hosts={MASTER: LINE}))).hosts == (MASTER,)
-    assert rules.check(inventory(everyone=LINE, hosts={MASTER: {"cluster_defaults": 0.6}})) == []
+    assert rules.check(inventory(everyone=LINE, hosts={MASTER: {"cluster_defaults": 0.7}})) == []
 
 
 def test_the_apache_daemons_are_open_only_on_request():
@@ -124,7 +124,7 @@ def test_an_error_suggests_the_default_that_applies(variables, default):
 def test_a_first_deployment_without_the_line_gets_one_warning(secure):
     problem = one(list(cluster_defaults.evaluate(needs(NO_LINE | {"cluster_secure": secure}), new_hosts())))
     assert problem.warning
-    assert 'cluster_defaults: "0.6"' in problem.fix
+    assert 'cluster_defaults: "0.7"' in problem.fix
     assert ("open" in problem.problem) != secure
 
 

@@ -17,7 +17,8 @@ SECRET = "0123456789abcdef" * 2
 
 def with_all_services(**variables: Any) -> list[Problem]:
     groups = {**LAB, "spark_history": ["spark84"], "spark_connect": ["spark84"]}
-    return rules.check(inventory(groups, SECURE | {"spark_history_dir": "/mnt/history", "spark_warehouse_dir": "/mnt/t"} | variables))
+    storage = {"spark_history_dir": "/mnt/history", "spark_warehouse_dir": "/mnt/t", "spark_catalog_url": "none"}
+    return rules.check(inventory(groups, SECURE | storage | variables))
 
 
 def lines(*texts: str) -> dict[str, Any]:

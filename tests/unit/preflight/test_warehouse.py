@@ -53,7 +53,7 @@ def test_preflight_warns_about_overlapping_appends_of_connect_sessions() -> None
     ],
 )
 def test_preflight_accepts_a_configured_warehouse(given: dict[str, Any]) -> None:
-    assert not rules.check(inventory(WITH, given))
+    assert not rules.check(inventory(WITH, given | {"spark_catalog_url": "none"}))
 
 
 @pytest.mark.parametrize("value", ["tables", "/", "/mnt/my tables", "file:///mnt/tables", 5])
@@ -63,7 +63,8 @@ def test_preflight_rejects_an_invalid_location(value: object) -> None:
 
 
 def test_preflight_rejects_a_second_location() -> None:
-    assert one(rules.check(inventory(LAB, {"spark_warehouse_dir": "/mnt/t", "spark_defaults": OWN}))).variable == "spark_defaults"
+    given = {"spark_warehouse_dir": "/mnt/t", "spark_defaults": OWN, "spark_catalog_url": "none"}
+    assert one(rules.check(inventory(LAB, given))).variable == "spark_defaults"
 
 
 def test_the_sandbox_allows_the_warehouse_but_does_not_wait_for_its_mount() -> None:

@@ -28,6 +28,8 @@ cluster_spark_hosts: "{{ groups | spark_ha.standalone.spark_hosts }}"
 # The masters and workers that --limit excludes or that dropped out of this run.
 cluster_absent: "{{ (cluster_masters + cluster_workers) | unique | reject('in', ansible_play_hosts) }}"
 cluster_ensemble: "{{ [] if cluster_option.zookeeper_external else groups['zookeeper'] | default([]) }}"
+# The conditions of cluster_defaults read this number.
+cluster_zookeeper_count: "{{ (cluster_option.zookeeper_external or cluster_ensemble) | length }}"
 
 # These tests use group_names, because searching a list of hosts on every host would take quadratic time.
 cluster_is_master: "{{ 'spark_masters' in group_names }}"
@@ -98,6 +100,8 @@ cluster_web_scheme: "{{ 'https' if cluster_option.cluster_secure else 'http' }}"
 # The path is empty if the warehouse is on a Hadoop file system. The first two hosts create marker files there; see the role verify.
 cluster_warehouse_path: "{{ spark_warehouse_dir if spark_warehouse_dir | default('', true) is match('/') else '' }}"
 cluster_warehouse_hosts: "{{ (cluster_connect + cluster_workers) | unique }}"
+cluster_has_catalog: "{{ spark_catalog_url | default('', true) | trim | lower not in ['', 'none'] }}"
+cluster_has_connectors: "{{ cluster_option.spark_connectors | length > 0 or cluster_has_catalog }}"
 
 # The connection string of Spark Connect clients, and the environment file with a secure cluster's token on the servers' hosts.
 cluster_connect_url: >-

@@ -2,23 +2,16 @@
 
 import json
 import os
-import re
 
 import pyarrow
-import pytest
 from connect_servers import client_python
-from data_servers import block, spark_home
+from data_servers import block
 from labs import GATEWAY, run, until
 from pyarrow.dataset import dataset
 from pyarrow.parquet import ParquetWriter
 
+REFERENCE = "reference/connectors.md"
 START = "from pyspark.sql import SparkSession\nspark = SparkSession.builder.getOrCreate()\n"
-
-
-@pytest.fixture(scope="module")
-def home(lab):
-    """An installation of the cluster's Spark version on this machine."""
-    return spark_home(re.search(r"spark-(\d+\.\d+\.\d+)", lab.on_host("spark-a", "ls /opt/spark"))[1])
 
 
 def job(laptop, code, *options, bundle="ada"):
@@ -47,9 +40,9 @@ def test_jobs_shells_and_connect_share_a_table(lab, servers, laptop, tmp_path, h
     shell.append("PYSPARK_DRIVER_PYTHON_OPTS=-i pyspark")  # Without a terminal, Python would skip the shell's startup file.
     assert "rows: 4000 4000" in run(*shell, input=append(3000, 4000) + count)
 
-    properties = servers.recipes["spark_defaults"] | {"spark.hadoop.javax.jdo.option.ConnectionPassword": servers.password}
+    properties = block("The Hive catalog", "properties", {"db.example.com": servers.database, "PASSWORD": servers.password}, REFERENCE)
     keys = block("S3", "properties", zip(("ACCESS_KEY", "SECRET_KEY"), servers.s3.keys["cluster"], strict=True))
-    (tmp_path / "catalog").write_text(keys + "".join(f"{key} {value}\n" for key, value in properties.items()))
+    (tmp_path / "catalog").write_text(keys + properties)
     shell = [home / "bin/spark-sql", "--conf", f"spark.driver.host={GATEWAY}"]
     shell += ["--load-spark-defaults", "--properties-file", tmp_path / "catalog"]
     laptop.shell(*shell, "-e", "INSERT INTO orders SELECT id FROM range(4000, 5000)", scripts=("env.sh", "connectors.sh"))

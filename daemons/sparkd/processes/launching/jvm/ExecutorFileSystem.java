@@ -66,7 +66,7 @@ public class ExecutorFileSystem extends LocalFileSystem {
 
         private static String notUploaded(Path path) {
             return path.toUri().getPath() + " was not uploaded with the job, so other hosts than the driver's do not have it. "
-                    + WriteCheck.REMEDIES;
+                    + WriteCheck.remedies();
         }
     }
 }

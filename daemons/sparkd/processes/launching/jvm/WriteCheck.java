@@ -20,9 +20,10 @@ import org.apache.spark.TaskContext;
  * Delta Lake and Iceberg create no marker for a write.
  */
 final class WriteCheck {
-    static final String REMEDIES = "Use a directory that all hosts mount, or a URL such as s3a: or hdfs:. "
-            + "For saveAsTable, an operator must set spark_warehouse_dir to such a location. "
-            + "Without shared storage, use a relative path, and run the job on one host with `sparkd submit --output PATH`.";
+    private static final String SHARED_STORAGE = "Use a directory that all hosts mount, or a URL such as s3a: or hdfs:. "
+            + "For saveAsTable, an operator must set spark_warehouse_dir to such a location. ";
+    /** A Connect server adds a tag with this prefix to each job. */
+    private static final String CONNECT_TAG = "SparkConnect_";
     private static final String KEY = "spark.sparkd.checkLocalWrites";
     private static final Pattern BATCH = Pattern.compile(
             "(?s)(?<attempt>(?<marker>(?<output>.*?)(/\\.spark-staging-[^/]+)?/_temporary/\\d+)/_temporary/attempt_[^/]+)/.*");
@@ -60,6 +61,15 @@ final class WriteCheck {
     /** Returns whether the current task's job has the check turned on. */
     static boolean isEnabled() {
         return !property(KEY, "true").trim().equalsIgnoreCase("false");
+    }
+
+    /** Returns the advice for a path that is not shared. */
+    static String remedies() {
+        if (TaskContext.get() != null && property("spark.job.tags", "").contains(CONNECT_TAG)) {
+            return SHARED_STORAGE + "A Spark Connect session cannot use the client's paths. "
+                    + "To save rows on the client, get them with toPandas() or toArrow().";
+        }
+        return SHARED_STORAGE + "Without shared storage, use a relative path, and run the job on one host with `sparkd submit --output PATH`.";
     }
 
     private static void checkBatch(File output, File marker, File attempt) throws IOException {
@@ -161,7 +171,7 @@ final class WriteCheck {
 
     private static IOException notShared(String output, String advice) {
         return new IOException(output + " is not shared between this executor's host, " + executorHost()
-                + ", and the driver's host, " + driverHost() + ", so rows would be lost. " + REMEDIES + advice
+                + ", and the driver's host, " + driverHost() + ", so rows would be lost. " + remedies() + advice
                 + " To turn off this check, set " + KEY + "=false.");
     }
 }

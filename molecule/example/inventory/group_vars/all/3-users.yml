@@ -9,3 +9,4 @@ spark_queues: {etl: {guarantee: 50}, default: {guarantee: 50}}
 spark_worker_memory: 6g
 lab_volumes: ["{{ ansible_ssh_private_key_file | dirname }}/shared:/srv/shared"]
 spark_warehouse_dir: /srv/shared/warehouse
+spark_catalog_url: none

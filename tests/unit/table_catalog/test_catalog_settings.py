@@ -1,0 +1,120 @@
+"""spark_catalog_url: its formats, its properties, its connector and its preflight rules."""
+
+import pytest
+from inventories import LAB, LINES, inventory, one
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model, rules
+from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings
+from sparkd.config.portability import portable
+
+WITH_CONNECT = {**LAB, "spark_connect": ["edge"]}
+WAREHOUSE = {"cluster_defaults": "0.7", "spark_daemons": "sparkd", "spark_warehouse_dir": "/mnt/tables"}
+CATALOG = WAREHOUSE | {"spark_catalog_url": "postgresql://db/metastore", "spark_catalog_password": "canary"}
+HAND_WRITTEN = {settings.IMPLEMENTATION_KEY: "hive", settings.URL_KEY: "jdbc:postgresql://db/metastore"}
+
+
+@pytest.mark.parametrize(
+    ("url", "jdbc_url", "user"),
+    [
+        ("postgresql://db/metastore", "db/metastore", "spark"),
+        ("postgres://hive@db.example.com:5433/metastore", "db.example.com:5433/metastore", "hive"),
+        ("postgresql://hive%40tenant@[2001:db8::1]:5432/metastore", "[2001:db8::1]:5432/metastore", "hive@tenant"),
+        ("jdbc:postgresql://db:5432/metastore?user=hive@tenant&sslmode=require", "db:5432/metastore?sslmode=require", "hive@tenant"),
+        ("postgresql://db/metastore?sslrootcert=/etc/ca.pem", "db/metastore?sslrootcert=/etc/ca.pem", "spark"),
+        ("postgresql://db1:5432,db2:5433/metastore", "db1:5432,db2:5433/metastore?targetServerType=primary", "spark"),
+        ("postgresql://db1,db2/metastore?targetServerType=any", "db1,db2/metastore?targetServerType=any", "spark"),
+    ],
+)
+def test_the_formats_of_psql_and_jdbc_are_accepted(url, jdbc_url, user):
+    assert settings.parse_url(url) == settings.Database(f"jdbc:postgresql://{jdbc_url}", user)
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "postgresql://spark:canary@db/metastore",
+        "postgresql://spark:1/canary@db/metastore",
+        "postgresql://spark:can?ary@db/metastore",
+        "jdbc:postgresql://db/metastore?user=spark&password=canary",
+        "host=db password=canary",
+    ],
+)
+def test_a_password_in_the_url_is_rejected_and_not_shown(url):
+    problem = one(rules.check(inventory(LAB, CATALOG | {"spark_catalog_url": url})))
+    assert (problem.variable, problem.value) == ("spark_catalog_url", model.NOT_SHOWN)
+    assert "spark_catalog_password" in problem.fix
+
+
+@pytest.mark.parametrize(
+    "url", ["db/metastore", "mysql://db/metastore", "postgresql://db", "postgresql:///metastore", "postgresql://db:99999/metastore", "no"]
+)
+def test_another_url_is_rejected(url):
+    problem = one(rules.check(inventory(LAB, CATALOG | {"spark_catalog_url": url})))
+    assert (problem.variable, problem.warning) == ("spark_catalog_url", False)
+
+
+@pytest.mark.parametrize(
+    ("change", "variable", "warning"),
+    [
+        ({"spark_catalog_password": ""}, "spark_catalog_password", False),
+        ({"spark_warehouse_dir": ""}, "spark_warehouse_dir", False),
+        ({"spark_inherit_defaults": False, "spark_auto_size": False}, "spark_inherit_defaults", True),
+        ({"spark_defaults": HAND_WRITTEN}, "spark_defaults", False),
+        ({"spark_defaults": {settings.IMPLEMENTATION_KEY: "in-memory"}}, "spark_defaults", False),
+    ],
+)
+def test_preflight_names_a_missing_or_conflicting_setting(change, variable, warning):
+    problem = one(rules.check(inventory(LAB, CATALOG | change)))
+    assert (problem.variable, problem.warning) == (variable, warning)
+
+
+@pytest.mark.parametrize(("groups", "version", "warning"), [(LAB, "0.7", True), (WITH_CONNECT, "0.6", True), (WITH_CONNECT, "0.7", False)])
+def test_a_warehouse_without_a_catalog_fails_only_with_connect_servers_and_0_7(groups, version, warning):
+    problem = one(rules.check(inventory(groups, WAREHOUSE | {"cluster_defaults": version})))
+    assert (problem.variable, problem.warning) == ("spark_catalog_url", warning)
+    assert "replaces all earlier rows" in problem.problem
+
+
+@pytest.mark.parametrize(
+    "choice",
+    [
+        CATALOG,
+        {"spark_catalog_url": "none"},
+        {"spark_defaults": HAND_WRITTEN},
+        {"spark_connect_properties": HAND_WRITTEN},
+        {"spark_defaults": {settings.IMPLEMENTATION_KEY: "hive", "spark.hadoop.hive.metastore.uris": "thrift://hive:9083"}},
+        {"spark_defaults": {settings.IMPLEMENTATION_KEY: "hive"}, "spark_conf_files": {"hive-site.xml": {"content": "<configuration/>"}}},
+        {"spark_defaults": {"spark.sql.catalog.lake": "org.apache.iceberg.spark.SparkCatalog"}},
+    ],
+)
+def test_any_lasting_catalog_or_an_explicit_choice_passes(choice):
+    assert rules.check(inventory(WITH_CONNECT, WAREHOUSE | choice)) == []
+
+
+@pytest.mark.parametrize(
+    "properties",
+    [{settings.IMPLEMENTATION_KEY: "hive"}, {"spark.sql.catalog.spark_catalog": "org.apache.spark.sql.delta.catalog.DeltaCatalog"}],
+)
+def test_a_catalog_in_the_drivers_directory_or_memory_does_not_count(properties):
+    assert one(rules.check(inventory(WITH_CONNECT, WAREHOUSE | {"spark_defaults": properties}))).variable == "spark_catalog_url"
+
+
+def test_no_property_of_the_catalog_is_copied_to_clients():
+    properties = settings.properties(CATALOG)
+    assert properties[settings.PASSWORD_KEY] == "canary"
+    assert portable(properties) == {}
+
+
+@pytest.mark.parametrize(
+    ("variables", "expected"),
+    [
+        ({"spark_catalog_url": "none"}, []),
+        (CATALOG, ["postgresql"]),
+        (CATALOG | {"spark_connectors": ["postgresql", "kafka"]}, ["kafka", "postgresql"]),
+        ({"spark_connectors": ["delta-connect"]}, ["delta", "delta-connect"]),
+        ({"spark_connectors": ["delta-connect"], "spark_version": "4.3.0"}, ["delta"]),
+    ],
+)
+def test_the_needed_connectors_are_added(variables, expected):
+    assert connectors.of_version({"spark_version": "4.1.4", "cluster_spark_lines": LINES} | variables) == expected
