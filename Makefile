@@ -293,6 +293,10 @@ new-ubuntu: tools-check ## Deploy the README's inventory to hosts with sudo-rs, 
 keycloak: downloads tools-check-haproxy ## Test single sign-on with Keycloak on a new lab host (needs root, Maven and oauth2-proxy)
 	@$(stage) "Keycloak-" pytest -v $(slowest) tests/lab/keycloak
 
+.PHONY: damaged-hosts
+damaged-hosts: downloads ## Test the diagnosis of firewalls, wrong names and failing services on a new secure lab (needs root)
+	@$(stage) "Damaged hosts-" pytest -v -s tests/lab/damaged_hosts
+
 .PHONY: changing-hosts
 changing-hosts: downloads ## Test package updates, an upgrade to Debian 13, and the replacement of a host on a new secure lab (needs root)
 	@$(stage) "Changing hosts-" pytest -v -s -x tests/lab/changing_hosts

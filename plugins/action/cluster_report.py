@@ -20,6 +20,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules i
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security import PROTECTIONS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import in_one_line
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils import status_connections
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_result
@@ -38,14 +39,19 @@ class ActionModule(DocumentedAction):
         # A play can also set these variables, and hostvars does not contain a play's variables.
         disabled = [name for name in PROTECTIONS if not as_bool(self._templar.template(variables.get(name)))]
         hosts, skipped = _hosts(variables, KNOWN_GROUPS[1:] if cluster.external else KNOWN_GROUPS, disabled)
-        report = runnable(judge(cluster, hosts, time.time()))
+        connections = status_connections.evaluate(variables, args["failed_links"])
+        report = runnable(judge(cluster, hosts, time.time(), connections.blockage))
         report["skipped_workers"] = skipped
         # `skipped` lists the workers that were unreachable at the start of this playbook run. They cannot rejoin the run, and Ansible
         # already exits with an error for them. If only these workers have problems, this task neither waits nor fails.
         settled = {problem["host"] for problem in report["problems"]} <= set(skipped)
         report["time"] = datetime.now(UTC).isoformat(timespec="milliseconds")
         started = args["started"] or time.time()
-        result: dict[str, Any] = {"report": report, "started": started, "again": False}
+        result: dict[str, Any] = {"report": report, "started": started, "again": False, "failed_links": connections.failed}
+        if connections.failed and not args["failed_links"]:
+            self._display.display("Some connections between the hosts failed. Testing them again.", stderr=True)
+            time.sleep(PAUSE_S)
+            return {**result, "again": True}
         if not settled and time.time() - started < args["wait_s"]:
             self._display.display(f"Waiting for the cluster: {report['verdict']}", stderr=True)
             time.sleep(PAUSE_S)
@@ -101,16 +107,21 @@ def _hosts(variables: Mapping[str, Any], wanted: Sequence[str], disabled: Sequen
             skipped.append(name)
         if response.get("probe") is not None and not response.get("unreachable"):
             unset = frozenset(variable for variable in disabled if variable not in registered)
-            hosts.append(Host(name, groups, response["probe"], address=_address(known), unset=unset))
+            address, cluster_ip, ssh_address = (_value(known, key) for key in ("cluster_address", "cluster_ip", "ansible_host"))
+            hosts.append(
+                Host(name, groups, response["probe"], address=address, unset=unset, cluster_ip=cluster_ip, ssh_address=ssh_address)
+            )
         else:
             error = NO_PYTHON if lacks_python(response) else in_one_line(str(response.get("msg", "")))[:400]
-            hosts.append(Host(name, groups, None, error, _address(known), name in in_run))
+            hosts.append(
+                Host(name, groups, None, error, _value(known, "cluster_address"), name in in_run, ssh_address=_value(known, "ansible_host"))
+            )
     return hosts, skipped
 
 
-def _address(known: Mapping[str, Any]) -> str:
-    """Return a host's cluster_address, or an empty string if it depends on facts that were not gathered."""
+def _value(known: Mapping[str, Any], name: str) -> str:
+    """Return a host's variable, or an empty string if it is not set or depends on facts that were not gathered."""
     try:
-        return str(known.get("cluster_address", ""))
+        return str(known.get(name) or "")
     except AnsibleError:
         return ""

@@ -13,6 +13,7 @@ from ansible_collections.spark_ha.standalone.plugins.filter.cluster_peers import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network, network_report
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import requirements_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import measured_facts
+from ansible_collections.spark_ha.standalone.plugins.plugin_utils import status_connections
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_result, inventory_result, verdict_result
 
@@ -27,7 +28,9 @@ class ActionModule(DocumentedAction):
             return _plan({node.name: node for node in _nodes(variables, args["repeat"])})
         if step == "evaluate":
             return _evaluate(variables)
-        work = json.loads(variables["__network_plan"]["work"]).get(host)
+        if step == "plan_status":
+            return {"work": status_connections.plan(variables, args["failed_links"])}
+        work = json.loads(variables["__status_plan" if step == "connect_status" else "__network_plan"]["work"]).get(host)
         if step == "record" and work:
             record = json.loads(variables["__network_evaluated"]["records"]).get(host)
             work = record and {"ip": work["ip"], "record": record}

@@ -75,7 +75,6 @@ def _validate_hosts(args: Mapping[str, Any], variables: Mapping[str, Any], probe
     changed_defaults = cluster_defaults.changes(cluster.needs, cluster.facts)
     if changed_defaults:
         display.display("\n  ".join(["Changed defaults (cluster_defaults):", *changed_defaults]))
-        display.display("The left side is the old default. The deployed value differs from it if your previous inventory overrode it.")
 
     switching = preflight_measured.switches_daemons(cluster.needs, cluster.probes)
     problems = cluster_defaults.with_origin_on_hosts(cluster.needs, host_rules.check(cluster, selected))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase
@@ -61,6 +61,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
             "has_backup_timer": lambda: catalogue.BACKUP_TIMER in catalogue.timers_of(groups, get),
             "timer_units": lambda: list(catalogue.TIMER_UNITS),
             "host_units": lambda: catalogue.units_of(groups, get),
+            "host_connections": lambda: _connections(groups, lambda name: get(name) if name in variables else None),
             "host_ports": lambda: {
                 port.status_key: get(port.variable)
                 for service in catalogue.services_of(groups, get)
@@ -69,6 +70,13 @@ class LookupModule(LookupBase):  # type: ignore[misc]
             },
         }
         return [queries[terms[0]](*terms[1:])]
+
+
+def _connections(groups: Collection[str], get: catalogue.Get) -> dict[str, Any]:
+    # Most plays never need this import, and every task loads this lookup again.
+    from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_ports
+
+    return dict(network_ports.status_request(groups, get))
 
 
 def _probe(service: Service, get: catalogue.Get) -> dict[str, Any]:

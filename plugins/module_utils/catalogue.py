@@ -9,7 +9,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
+from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 
 #: Returns the value of one of a host's variables.
 Get = Callable[[str], Any]
@@ -27,6 +27,7 @@ class Port:
     enabled_by: str = ""  # A boolean variable that turns the listener on.
     status_key: str = ""  # If set, status checks that the port is not bound to loopback. See PORTS in status/network.py.
     sources: str = ""  # If set, the network test connects from these hosts. See SOURCES in preflight/network_ports.py.
+    failover: bool = False  # A failover needs new connections to this port, so the status fails if they are blocked.
 
 
 @dataclass(frozen=True)
@@ -94,6 +95,7 @@ ZOOKEEPER = Service(
             "masters and health checks",
             status_key="zookeeper_client",
             sources="control",
+            failover=True,
         ),
         Port(
             "zookeeper_peer_port",
@@ -101,6 +103,7 @@ ZOOKEEPER = Service(
             "other ZooKeeper servers",
             status_key="zookeeper_peer",
             sources="zookeeper",
+            failover=True,
         ),
         Port(
             "zookeeper_election_port",
@@ -108,6 +111,7 @@ ZOOKEEPER = Service(
             "other ZooKeeper servers",
             status_key="zookeeper_election",
             sources="zookeeper",
+            failover=True,
         ),
         Port("zookeeper_admin_port", "ZooKeeper's AdminServer", enabled_by="zookeeper_admin_enabled"),
     ),
@@ -123,9 +127,16 @@ MASTER = Service(
     role="spark_master",
     units={"spark-master.service": _always, "spark-latchkeeper.service": lambda get: get("spark_daemons") != "sparkd"},
     ports=(
-        Port("spark_master_port", "the master", "workers and applications", status_key="master", sources="spark"),
+        Port("spark_master_port", "the master", "workers and applications", status_key="master", sources="spark", failover=True),
         Port("spark_master_webui_port", "the master's web UI", "browsers, health checks and Prometheus", sources="spark"),
-        Port("spark_rest_port", "the REST server", "REST clients with a token", enabled_by="spark_rest_enabled", sources="spark"),
+        Port(
+            "spark_rest_port",
+            "the REST server",
+            "REST clients with a token",
+            enabled_by="spark_rest_enabled",
+            sources="spark",
+            failover=True,
+        ),
     ),
     health=lambda get: _check("master", "spark_master_webui_port")(get) | {"latchkeeper": get("cluster_latchkeeper_command")},
     stop_order=50,
@@ -258,6 +269,19 @@ def has_launcher(get: Get) -> bool:
 def enabled(port: Port, get: Get) -> bool:
     """Return whether a host's variables turn a listener on."""
     return not port.enabled_by or bool(as_bool(get(port.enabled_by)))
+
+
+def listeners(groups: Collection[str], get: Get) -> list[tuple[int, Port, Service]]:
+    """Return the number, the declaration and the service of each listener on a host. Ports that the system assigns are omitted."""
+    result = []
+    for service in services_of(groups, get):
+        for port in service.ports:
+            number = as_int(get(port.variable))
+            if number == 0 and port.variable == "spark_worker_port" and as_bool(get("cluster_secure")):
+                number = SECURE_WORKER_PORT
+            if enabled(port, get) and number is not None and 1 <= number <= 65535:
+                result.append((number, port, service))
+    return result
 
 
 def port_table(defaults: Mapping[str, Any]) -> str:

@@ -71,6 +71,15 @@ options:
     description: This host's ports, by service name. They are copied to the result for the status report. A port of 0 is omitted.
     type: dict
     default: {}
+  connections:
+    description: The ports that other hosts must reach. They are copied to the result for the network test.
+    type: dict
+    default: {}
+  masked_directories:
+    description: The result quotes the error of a unit that keeps restarting. Secrets from the files in these directories are masked.
+    type: list
+    elements: str
+    default: []
   secure:
     description: Whether the cluster is secure, so that the URLs of its web UIs start with https.
     type: bool
@@ -130,7 +139,7 @@ import re
 import shutil
 import subprocess
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import asdict
 from pathlib import Path
@@ -142,7 +151,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment import record_file
 from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import missing_disks
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import fourletter, pages
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services import standby
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services import journal, standby
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import has_replaced_java, is_outdated
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind
@@ -151,7 +160,21 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status import 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import text_or_empty
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.rules import RECORD
 
-UNIT_PROPERTIES = ("Id", "LoadState", "ActiveState", "SubState", "UnitFileState", "NRestarts", "Result", "MainPID", "StatusText")
+UNIT_PROPERTIES = (
+    "Id",
+    "LoadState",
+    "ActiveState",
+    "SubState",
+    "UnitFileState",
+    "NRestarts",
+    "Result",
+    "MainPID",
+    "StatusText",
+    "ExecMainStartTimestampMonotonic",
+)
+#: A unit keeps restarting if systemd has restarted it this often, and its process is younger than RECENT_START_S or has exited.
+MIN_RESTARTS = 2
+RECENT_START_S = 60
 
 
 def ask_master(address: str, port: int, timeout_s: float, scheme: str = "http", latchkeeper: Sequence[str] = ()) -> dict[str, Any]:
@@ -204,7 +227,7 @@ def ask_zookeeper(address: str, port: int, timeout_s: float) -> dict[str, Any]:
     except fourletter.NotAllowed as error:
         return {**result, "error": str(error), "allowed": False}
     except fourletter.FourLetterError as error:
-        return {**result, "error": str(error)}
+        return {**result, "error": str(error), "looking": isinstance(error, fourletter.NotServing)}
     answer = {**result, "serving": True, "mode": server.mode, "version": server.version, "synced_followers": None}
     try:
         monitor = fourletter.mntr(address, port, timeout_s)
@@ -243,8 +266,25 @@ def parse_units(text: str, arguments: Callable[[int], list[bytes]] = command_lin
                 "says": values.get("StatusText", ""),
                 "restarts": int(values["NRestarts"]) if values.get("NRestarts", "").isdigit() else 0,
                 "daemons": daemon_kind(arguments(int(values["MainPID"]) if values.get("MainPID", "").isdigit() else 0)),
+                "restarting": is_restarting(values, time.monotonic()),
             }
     return units
+
+
+def is_restarting(values: Mapping[str, str], now_s: float) -> bool:
+    """Return whether a unit's properties show repeated restarts that continue. `now_s` is the time of the monotonic clock."""
+    restarts = values.get("NRestarts", "")
+    started_us = values.get("ExecMainStartTimestampMonotonic", "")
+    if not restarts.isdigit() or int(restarts) < MIN_RESTARTS or values.get("ActiveState") not in ("active", "activating", "deactivating"):
+        return False
+    return values.get("SubState") == "auto-restart" or (started_us.isdigit() and now_s - int(started_us) / 1e6 < RECENT_START_S)
+
+
+def with_errors(units: dict[str, dict[str, Any]], masked_directories: Sequence[str]) -> dict[str, dict[str, Any]]:
+    """Add the `error` of each unit that keeps restarting. It is empty if this user cannot read the journal."""
+    return {
+        name: unit | {"error": journal.last_error(name, masked_directories)} if unit["restarting"] else unit for name, unit in units.items()
+    }
 
 
 def ask_units(names: list[str], timeout_s: float) -> dict[str, dict[str, Any]]:
@@ -375,8 +415,9 @@ def probe_host(params: dict[str, Any], external: list[tuple[str, int]]) -> dict[
         "address": params["address"],
         **installation,
         "ports": {service: int(port) for service, port in params["ports"].items() if int(port)},
+        "connections": params["connections"],
         "network": responses["network"],
-        "units": responses["units"],
+        "units": with_errors(responses["units"], params["masked_directories"]),
         "master": responses.get("master"),
         "last_backup": last_backup.parse(metrics or ""),
         "daily_backup": master_health["daily_backup"],
@@ -416,6 +457,8 @@ def main() -> None:
             "spark_defaults": {"type": "str", "default": ""},
             "peers": {"type": "list", "elements": "str", "default": []},
             "ports": {"type": "dict", "default": {}},
+            "connections": {"type": "dict", "default": {}},
+            "masked_directories": {"type": "list", "elements": "str", "default": []},
             "secure": {"type": "bool", "default": False},
             "protected_ports": {"type": "dict", "default": {}},
             "extra_pythons": {"type": "dict", "default": {}},

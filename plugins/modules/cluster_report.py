@@ -31,6 +31,10 @@ options:
     description: RV(started) of the first attempt, or 0 in the first attempt.
     type: float
     default: 0
+  failed_links:
+    description: The result of the same name from the previous attempt. A connection is blocked only if it fails in two attempts.
+    type: str
+    default: ""
   must_be_healthy:
     description: Fail when the cluster is not healthy.
     type: bool

@@ -17,16 +17,21 @@ short_description: Test the TCP connections between the cluster's hosts
 description:
   - The role preflight runs the steps in order. Each step must finish on all hosts before the next step starts.
   - The action plugin of the same name runs V(plan) and V(evaluate) on the controller. Use these steps with C(run_once).
+  - The role status runs V(plan_status) with C(run_once), and then V(connect_status). These steps open no listeners.
 options:
   step:
     description: The step to run.
     type: str
     required: true
-    choices: [plan, listen, connect, stop, evaluate, record]
+    choices: [plan, listen, connect, stop, evaluate, record, plan_status, connect_status]
   repeat:
     description: Whether V(plan) also selects the hosts that have passed the test.
     type: bool
     default: false
+  failed_links:
+    description: For V(plan_status), the result of the same name that C(cluster_report) returned in the previous round.
+    type: str
+    default: ""
   work:
     description: This host's part of the plan. Set by the action plugin.
     type: dict
@@ -56,6 +61,8 @@ def run(step: str, work: dict[str, Any]) -> dict[str, Any]:
         }
     if step == "connect":
         return {"errors": network_probe.connect(work["connect"])}
+    if step == "connect_status":
+        return {"errors": network_probe.connect(work["connect"]), "firewall": network_probe.firewall(ip) if work["find_firewall"] else ""}
     if step == "stop":
         return {"stopped": network_probe.stop()}
     record = Path(network_probe.RECORD)
@@ -70,8 +77,13 @@ def main() -> None:
     """Run the step. The record is only a cache, so no step reports a change."""
     module = AnsibleModule(
         argument_spec={
-            "step": {"type": "str", "required": True, "choices": ["plan", "listen", "connect", "stop", "evaluate", "record"]},
+            "step": {
+                "type": "str",
+                "required": True,
+                "choices": ["plan", "listen", "connect", "stop", "evaluate", "record", "plan_status", "connect_status"],
+            },
             "repeat": {"type": "bool", "default": False},
+            "failed_links": {"type": "str", "default": ""},
             "work": {"type": "dict", "default": {}},
         }
     )

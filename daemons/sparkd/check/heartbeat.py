@@ -17,8 +17,8 @@ from urllib.parse import unquote_to_bytes, urlsplit
 from ..config.files import FileProblem, private
 from ..core.schedules import name_problem
 from ..shared.health import Problem, is_heartbeat_url
+from ..util.background import in_background
 from ..util.tls import client_context
-from .deadline import in_background
 
 TIMEOUT_S = 10.0
 CONCURRENT_REQUESTS = 50

@@ -13,8 +13,8 @@ from .queries import ListedWorker, MasterReport
 
 CONNECTED = ("ALIVE", "DECOMMISSIONED")
 LOG_COMMAND = "journalctl -u spark-worker"
-START_OR_REMOVE = (
-    f"start the host and its worker, and check the log: {LOG_COMMAND}. "
+REPAIR_OR_REMOVE = (
+    f"{health.FIND_CAUSE}, or check the host and its log: {LOG_COMMAND}. "
     "To remove the host, delete it from the inventory and run ansible-playbook site.yml, which updates conf/workers"
 )
 
@@ -34,7 +34,7 @@ def check_workers(workers: Sequence[ListedWorker], expected: Collection[str] | N
         if not workers:
             yield Problem("worker_missing", "", "the leader lists no workers", f"start a worker, and check its log: {LOG_COMMAND}")
     for host in sorted(set(expected) - {_entry_of(worker, expected) for worker in workers}):
-        yield Problem("worker_missing", host, f"{host} is in conf/workers, but the leader lists no worker on that host", START_OR_REMOVE)
+        yield Problem("worker_missing", host, f"{host} is in conf/workers, but the leader lists no worker on that host", REPAIR_OR_REMOVE)
     for worker in without_replaced(workers):
         was_removed = worker.state != "ALIVE" and _entry_of(worker, expected) not in expected
         if not worker.drained and not was_removed:
@@ -55,7 +55,7 @@ def _entry_of(worker: ListedWorker, expected: Collection[str]) -> str:
 
 def _check_worker(worker: ListedWorker) -> Iterator[Problem]:
     if worker.state not in CONNECTED:
-        yield health.worker_down(worker.host, f"({worker.id} is {worker.state})", START_OR_REMOVE)
+        yield health.worker_down(worker.host, f"({worker.id} is {worker.state})", REPAIR_OR_REMOVE)
     elif worker.state == "DECOMMISSIONED":
         yield health.worker_decommissioned(worker.host, "systemctl restart spark-worker")
     elif worker.exclusion:

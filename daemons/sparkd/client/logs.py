@@ -43,6 +43,7 @@ class Chunk:
     unavailable: "missing", "unreachable" or "unsupported" if the log could not be read; `message` then gives the reason.
     max_wait_s: the longest wait that the leader supports in a long poll, or 0 for a leader of an earlier release.
     saved: the bytes come from the masters' copy, which has only the end of the log.
+    warning: why the bytes may be incomplete, although the process has ended.
     """
 
     number: int
@@ -57,6 +58,7 @@ class Chunk:
     message: str = ""
     max_wait_s: int = 0
     saved: bool = False
+    warning: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -229,6 +231,7 @@ class Reader:
         self.offsets = dict.fromkeys(streams, 0)
         self.problem = ""  # The reason why the log of the last attempt could not be read to its end, or "".
         self._write, self._report = write, report
+        self._has_warned = False
         self._tails = {} if tail is None else dict.fromkeys(streams, tail)  # The streams whose first offset is not known yet.
 
     def pin(self) -> Chunk:
@@ -312,6 +315,9 @@ class Reader:
         chunk = read(self.client, self.process, stream, offset, None, wait) if wait else read(self.client, self.process, stream, offset)
         if chunk.unavailable:
             return chunk
+        if chunk.warning and not self._has_warned:
+            self._has_warned = True
+            self._report(chunk.warning)
         if chunk.total < offset:
             self._report(f"The {stream} file was truncated or deleted on the worker. Reading the new file from its start.")
             self.offsets[stream] = 0

@@ -149,6 +149,17 @@ def words(text: str) -> tuple[str, ...]:
     return tuple(word.strip() for word in text.split(",") if word.strip())
 
 
+def quorum_servers(text: str) -> tuple[tuple[str, int, int], ...]:
+    """Parse a comma-separated list of HOST:PEER_PORT:ELECTION_PORT."""
+    servers = []
+    for word in words(text):
+        match = re.fullmatch(r"(\S+):(\d{1,5}):(\d{1,5})", word, re.ASCII)
+        if match is None or not all(0 < int(port) <= 65535 for port in match.groups()[1:]):
+            raise ValueError("use HOST:PEER_PORT:ELECTION_PORT, such as zk2:2888:3888, and separate the servers with commas")
+        servers.append((match[1].strip("[]"), int(match[2]), int(match[3])))
+    return tuple(servers)
+
+
 def absolute_paths(text: str) -> tuple[str, ...]:
     """Split a list of absolute paths at commas and colons."""
     paths = words(text.replace(":", ","))

@@ -13,7 +13,7 @@ import base64
 import contextlib
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
@@ -21,7 +21,7 @@ import aiohttp
 from aiohttp import web
 
 from ..core.cluster import Cluster
-from ..core.entities import Application, Driver
+from ..core.entities import Application, Driver, Worker
 from ..core.states import DriverState, WorkerState
 from ..core.values import Json, ProcessRef, WorkerInfo
 from ..errors import NotAlive
@@ -46,6 +46,8 @@ WORKER_CONNECTIONS = 8
 TAIL_S = 2.0
 #: A worker responds with this status if a log does not exist. Workers of earlier releases lack the route and respond with 404.
 NO_LOG = 410
+#: The header with the state that a worker has recorded, if that state contradicts the leader's result.
+RECORDED_STATE = "X-Recorded-State"
 #: The longest wait of a long poll in seconds. A follower needs this much longer to detect a leader that has lost power.
 MAX_WAIT_S = 10
 #: The minimum interval in seconds between a long poll's checks of the log sizes, and between its checks of the process's state.
@@ -99,6 +101,20 @@ class Source:
     saved: str = ""
     abandoned: bool = False
     worker_state: WorkerState = WorkerState.ALIVE
+    is_result: bool = field(default=False, kw_only=True)  # The attempt made its driver FINISHED.
+
+    @property
+    def selection(self) -> dict[str, str]:
+        """The parameters with which a request to the worker selects the process, and states the leader's result."""
+        result = {"result": DriverState.FINISHED.value} if self.is_result else {}
+        return {"owner": self.owner, "number": str(self.number), **result}
+
+
+@dataclass(frozen=True, slots=True)
+class MarkedSlice(LogSlice):
+    """A part of a log whose worker has recorded another result than the leader."""
+
+    recorded_state: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,9 +159,26 @@ def locate(cluster: Cluster, owner: str, query: Mapping[str, str]) -> Source:
     raise BadBody(404, f"No {'driver or ' if executor is None else ''}application has the id {owner[:200]}. `sparkd list` shows the ids.")
 
 
-def _worker(cluster: Cluster, worker_id: str) -> WorkerInfo | None:
-    worker = cluster.workers.get(worker_id)
-    return worker.info if worker else None
+def _worker(cluster: Cluster, worker_id: str, host: str = "") -> Worker | None:
+    """Return the worker that has a process's files.
+
+    After `sparkd reset-worker`, the host's worker has a new id but the same work directory. An executor's record has no host, but the
+    default pattern of a worker's id includes the host.
+    """
+    recorded = cluster.workers.get(worker_id)
+    if not worker_id or (recorded and recorded.connected):
+        return recorded
+    successors = []
+    for worker in cluster.workers.values():
+        if recorded:
+            is_same_place = (worker.info.host, worker.info.web_ui) == (recorded.info.host, recorded.info.web_ui)
+        else:
+            is_same_place = worker.info.host == host or f"-{worker.info.host}-" in worker_id
+        if is_same_place and worker.connected and worker.journals:
+            successors.append(worker)
+    # Of several workers on one host, prefer the worker with the old worker's port.
+    successors.sort(key=lambda worker: not worker_id.endswith(f"-{worker.info.port}"))
+    return successors[0] if successors else recorded
 
 
 def _driver_source(cluster: Cluster, driver: Driver, attempt: int | None) -> Source:
@@ -158,9 +191,21 @@ def _driver_source(cluster: Cluster, driver: Driver, attempt: int | None) -> Sou
     # Until the next attempt has a worker, the lost attempt can still finish and become the driver's result (core/drivers.py).
     oldest_open = driver.attempt - 1 if driver.state is DriverState.RELAUNCHING else driver.attempt
     ended = driver.state.final or attempt < oldest_open
-    worker_state = cluster.workers[worker_id].state if worker_id in cluster.workers else WorkerState.DEAD
-    more = (past.log, driver.state.final and bool(past.end), worker_state) if past else ("", False, WorkerState.ALIVE)
-    return Source(driver.id, attempt, driver.attempt, driver.state.value, ended, worker_id, _worker(cluster, worker_id), driver.runs, *more)
+    worker = _worker(cluster, worker_id, past.host if past else driver.worker_address.rpartition(":")[0])
+    return Source(
+        owner=driver.id,
+        number=attempt,
+        latest=driver.attempt,
+        state=driver.state.value,
+        ended=ended,
+        worker_id=worker_id,
+        worker=worker.info if worker else None,
+        runs=driver.runs,
+        saved=past.log if past else "",
+        abandoned=bool(past and past.end) and driver.state.final,
+        worker_state=worker.state if worker else WorkerState.DEAD,
+        is_result=driver.state is DriverState.FINISHED and attempt == driver.attempt,
+    )
 
 
 def _executor_source(cluster: Cluster, application: Application, number: int | None) -> Source:
@@ -175,9 +220,9 @@ def _executor_source(cluster: Cluster, application: Application, number: int | N
         raise BadBody(404, f"{application.id} {problem}. {advice}")
     state, worker_id = known[number]
     # A killed executor has a final state before its process exits. It occupies its worker until then.
-    worker = cluster.workers.get(worker_id)
+    worker = _worker(cluster, worker_id)
     exiting = worker is not None and ProcessRef("executor", application.id, number) in worker.occupied
-    return Source(application.id, number, number, state.value, state.final and not exiting, worker_id, _worker(cluster, worker_id))
+    return Source(application.id, number, number, state.value, state.final and not exiting, worker_id, worker.info if worker else None)
 
 
 def new_session(long_polls: bool = False) -> aiohttp.ClientSession:
@@ -201,7 +246,7 @@ async def read(session: aiohttp.ClientSession, tls: TlsFiles | None, source: Sou
         raise Unavailable("missing", f"The log is on the worker {source.worker_id}, which has left the cluster.")
     if source.worker.protocol != "sparkd":
         raise Unavailable("unsupported", f"{source.worker_id} is an Apache worker. Open the log in that worker's web UI.")
-    query = {"owner": source.owner, "number": str(source.number), "stream": wanted.stream, "length": str(wanted.length)}
+    query = {**source.selection, "stream": wanted.stream, "length": str(wanted.length)}
     if wanted.offset is not None:
         query["offset"] = str(wanted.offset)
     if wait is not None:
@@ -246,7 +291,9 @@ async def _slice_of(response: aiohttp.ClientResponse, source: Source, wanted: Ra
     begin, end, total = (int(response.headers.get(f"X-Log-{name}", -1)) for name in ("Begin", "End", "Total"))
     if not 0 <= begin <= end <= min(total, begin + wanted.length):
         raise ValueError("its response has an invalid byte range")
-    return LogSlice(await response.content.readexactly(end - begin), begin, end, total)
+    text = await response.content.readexactly(end - begin)
+    recorded_state = response.headers.get(RECORDED_STATE, "")[:32]
+    return MarkedSlice(text, begin, end, total, recorded_state) if recorded_state else LogSlice(text, begin, end, total)
 
 
 async def wait_for_change(session: aiohttp.ClientSession, daemon: MasterInterface, current: Callable[[], Source], wait: Wait) -> None:
@@ -285,6 +332,8 @@ async def log_json(session: aiohttp.ClientSession, tls: TlsFiles | None, source:
     except Unavailable as error:
         return {**body, "unavailable": error.reason, "message": str(error)}
     body |= {"saved": True} if is_copy else {}
+    if isinstance(found, MarkedSlice):
+        body["warning"] = f"The log may be incomplete. {contradiction(source.worker.host if source.worker else '', found.recorded_state)}"
     return {**body, "begin": found.begin, "end": found.end, "total": found.total, "data": base64.b64encode(found.text).decode()}
 
 
@@ -304,6 +353,23 @@ async def stderr_tail(daemon: MasterInterface, driver: Driver) -> Tail:
         return Tail(problem=f"The worker {source.worker_id} did not send the log within {TAIL_S:g} s.")
     selected = excerpt(found.text, found.begin > 0)
     return Tail(selected.tail, exception=selected.exception, cause=selected.cause)
+
+
+def contradicting_state(daemon: WorkerInterface, query: Mapping[str, str]) -> str:
+    """Return the state that a worker has recorded for an attempt, if it is not the leader's `result`. A missing record gives ""."""
+    if "result" not in query:
+        return ""
+    attempt = ProcessRef("driver", query.get("owner", ""), _integer(query, "number") or 0)
+    states = [report.state for report in (*daemon.running(), *daemon.finished()) if report.ref == attempt]
+    return states[0] if states and query["result"] not in states else ""
+
+
+def contradiction(host: str, recorded_state: str) -> str:
+    """Return the sentences that explain a worker's contradicting record."""
+    return (
+        f"The job is FINISHED, but the worker on {host} has recorded the same attempt as {recorded_state}. "
+        "That worker's files are older than the job's result, as after a return to a snapshot of the host."
+    )
 
 
 def long_poll_slots(connections: int) -> asyncio.Semaphore:
@@ -345,4 +411,7 @@ async def _output(daemon: WorkerInterface, slots: asyncio.Semaphore, request: we
     except OSError as error:
         return web.Response(status=500, text=f"The log cannot be read: {error.strerror}.", headers=NO_STORE)
     headers = {"X-Log-Begin": str(found.begin), "X-Log-End": str(found.end), "X-Log-Total": str(found.total)}
+    recorded_state = contradicting_state(daemon, request.query)
+    if recorded_state:
+        headers[RECORDED_STATE] = recorded_state
     return web.Response(body=found.text, headers={**headers, **NO_STORE, "X-Content-Type-Options": "nosniff"})

@@ -172,9 +172,11 @@ def load_state(layout: Layout) -> State | None:
         return codec.decode(State, read_json(layout.state))
     except FileNotFoundError:
         return None
-    except (OSError, ValueError) as error:
+    except OSError as error:
+        raise WorkDirError(f"{layout.state} cannot be read: {error.strerror}; check its owner, its mode and its disk") from error
+    except ValueError as error:
         raise WorkDirError(
-            f"{layout.state} cannot be read ({error}); to discard the worker's cluster membership and process records, run: "
+            f"{layout.state} is damaged ({error}); to discard the worker's cluster membership and process records, run: "
             f"sparkd reset-worker --work-dir {layout.root}"
         ) from error
 

@@ -28,6 +28,7 @@ from . import reclaim, released_shuffles, scratch, shuffle_files, survivors, tem
 from . import restart_policy as ends
 from .active_process import ActiveProcess, TerminationRequested
 from .contact import Contact
+from .control_dir import forgotten_layouts
 from .files import Layout, cannot_write, directory_name, read_json
 from .host_health import HostHealth
 from .journal import Journal, JournaledProcess
@@ -249,9 +250,14 @@ class Pool:
 
     def log_directory(self, owner: str, number: int) -> Path:
         """Return the directory with a process's stdout and stderr. Raises KeyError if the process did not run on this worker."""
-        for kind in ("driver", "executor"):
-            if self.layout.attempt(ProcessRef(kind, owner, number)).is_dir():
-                return self.layout.process(owner, number)
+        refs = (ProcessRef("driver", owner, number), ProcessRef("executor", owner, number))
+
+        def has_record(layout: Layout) -> bool:
+            return any(layout.attempt(ref).is_dir() for ref in refs)
+
+        # The records of the processes before `sparkd reset-worker` are in a renamed control directory.
+        if has_record(self.layout) or any(map(has_record, forgotten_layouts(self.layout))):
+            return self.layout.process(owner, number)
         raise KeyError(f"{owner}/{number}")
 
     # Worker startup and shutdown

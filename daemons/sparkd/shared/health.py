@@ -17,6 +17,8 @@ from .health_metrics import DailyBackup, Disk
 GIB = 1 << 30
 #: A disk is low below this fraction of free space. The alert SparkDiskNearlyFull has the same limit.
 MIN_FREE_FRACTION = 0.1
+#: A client cannot distinguish a stopped service from a service that fails at every start.
+FIND_CAUSE = "find the cause with ansible-playbook playbooks/status.yml"
 RENEW = "run ansible-playbook site.yml; if the inventory supplies the certificate, replace it first"
 
 

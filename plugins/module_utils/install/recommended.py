@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import supports_backups
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text, written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
@@ -240,6 +241,12 @@ def in_effect(variables: Variables) -> dict[str, Any]:
 
 
 def record(variables: Variables) -> str:
-    """Return the masters' record of `in_effect`, with which a later run lists its changes. It is empty without cluster_defaults."""
-    values = in_effect(variables)
-    return json.dumps(values, indent=2) + "\n" if values else ""
+    """Return the masters' record of the tables' settings, with which a later run lists its changes. It also has the explicit values."""
+    values = {row.name: variables[row.name] for row in VARIABLES if row.name in variables}
+    properties = spark_defaults(variables)
+    for row in PROPERTIES:
+        if row.name in properties:
+            # An explicit property is text. It gets the table's type, so that the same value compares as equal.
+            values[row.name] = row.value if properties[row.name] == text(row.value) else properties[row.name]
+    shown = {name: "(not shown)" if is_secret(name, value) else value for name, value in values.items()}
+    return json.dumps(shown, indent=2) + "\n"

@@ -70,7 +70,7 @@ def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
 
 
 def changes(needs: NeedsByHost, facts: FactsByHost) -> list[str]:
-    """Return a line for each default that differs from the record of a deployed master. Explicit settings are omitted."""
+    """Return a line for each default that differs from the value in the record of a deployed master. Explicit settings are omitted."""
     lines: dict[str, str] = {}
     for host, wanted in _probed_masters(needs, facts).items():
         if not facts[host]["layout"]["has_spark"]:
@@ -91,7 +91,8 @@ def with_origin_on_hosts(needs: NeedsByHost, problems: list[Problem]) -> list[Pr
     for need in needs.values():
         wanted = need["cluster_defaults"]
         if wanted:
-            supplied |= _parse_record(wanted["record"]).keys() & wanted["fallbacks"].keys()
+            selected = _parse_record(wanted["record"])
+            supplied.update(name for name, fallback in wanted["fallbacks"].items() if selected.get(name, fallback) != fallback)
     return [_name_origin(problem) if problem.variable in supplied else problem for problem in problems]
 
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Mapping
+from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.rules import listeners
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NetworkRequest
 
 #: The kinds of hosts that connect to a port, each with its inventory groups.
@@ -32,36 +32,62 @@ def request(inventory: Inventory, host: str) -> NetworkRequest:
     """Return the keys of SOURCES that include a host, the key for each of its ports and port ranges, and its ports for clients."""
     get = inventory.values[host].get
     groups = {group for group in catalogue.GROUPS if host in (inventory.ensemble() if group == "zookeeper" else inventory.members(group))}
-    kinds = [kind for kind, members in SOURCES.items() if groups.intersection(members)]
-    sources = _SERVICE_SOURCES | ({} if as_bool(get("cluster_secure")) else {"spark_history_port": ""})
-    ports = {str(port): sources[variable] for port, variable, _, _ in listeners(inventory, host) if sources[variable]}
-    if "workers" in kinds and get("spark_daemons") == "apache":
-        ports[str(as_int(get("spark_worker_port")) or RANDOM)] = "masters"
+    needs = _without_ssh(groups, get)
+    if "spark" in needs["kinds"] and as_bool(get("ssh_trust_enabled")) and as_bool(get("ssh_trust_verify")):
+        needs["ports"][str(as_int(get("ssh_trust_port")) or as_int(get("ansible_port")) or 22)] = "spark"
+    return needs
+
+
+def status_request(groups: Collection[str], get: catalogue.Get) -> dict[str, Any]:
+    """Return the same as `request` for the status, and the ports that a failover needs. The services do not need ssh."""
+    groups = [group for group in groups if group != "zookeeper" or not get("zookeeper_external")]
+    needs = _without_ssh(groups, get)
+    failover_ports = [str(number) for number, port, _ in catalogue.listeners(groups, get) if port.failover]
+    if "workers" in needs["kinds"]:
+        # A new leader connects to the drivers, and to Apache's workers.
+        failover_ports.append(_application_ports(get)[0])
+        failover_ports += _apache_worker_ports(get)
+    return {**needs, "failover_ports": failover_ports}
+
+
+def _without_ssh(groups: Collection[str], get: catalogue.Get) -> NetworkRequest:
+    kinds = [kind for kind, members in SOURCES.items() if set(groups).intersection(members)]
+    is_secure = as_bool(get("cluster_secure"))
+    listeners = [(number, port.variable) for number, port, _ in catalogue.listeners(groups, get)]
+    sources = _SERVICE_SOURCES | ({} if is_secure else {"spark_history_port": ""})
+    ports = {str(number): sources[variable] for number, variable in listeners if sources[variable]}
+    if "workers" in kinds:
+        ports |= dict.fromkeys(_apache_worker_ports(get), "masters")
     if "applications" in kinds:
-        ports.update(_application_ranges(get))
-    if "spark" in kinds and as_bool(get("ssh_trust_enabled")) and as_bool(get("ssh_trust_verify")):
-        ports[str(as_int(get("ssh_trust_port")) or as_int(get("ansible_port")) or 22)] = "spark"
-    return {"kinds": kinds, "ports": ports, "client_ports": _client_ports(inventory, host)}
+        ports |= dict.fromkeys(_driver_ui_ports(get), "masters")
+        ports |= dict.fromkeys(_application_ports(get), "applications")
+    client_variables = CLIENT_PORTS if is_secure else CLIENT_PORTS + PROXIED_PORTS
+    client_ports = sorted(number for number, variable in listeners if variable in client_variables)
+    return {"kinds": kinds, "ports": ports, "client_ports": client_ports}
 
 
-def _client_ports(inventory: Inventory, host: str) -> list[int]:
-    variables = CLIENT_PORTS if as_bool(inventory.get(host, "cluster_secure")) else CLIENT_PORTS + PROXIED_PORTS
-    return sorted(port for port, variable, _, _ in listeners(inventory, host) if variable in variables)
+def _apache_worker_ports(get: catalogue.Get) -> list[str]:
+    return [str(as_int(get("spark_worker_port")) or RANDOM)] if get("spark_daemons") == "apache" else []
 
 
-def _application_ranges(get: catalogue.Get) -> Iterator[tuple[str, str]]:
+def _driver_ui_ports(get: catalogue.Get) -> list[str]:
+    """Return the HTTPS range of a secure cluster's drivers. It follows the HTTP range, which needs no clients."""
+    start = as_int(get("spark_app_ui_port"))
+    size = as_int(get("spark_port_range")) or 1
+    return [_range(start + size, size)] if start and as_bool(get("cluster_secure")) else []
+
+
+def _application_ports(get: catalogue.Get) -> list[str]:
+    """Return the ranges of the drivers and of the block managers, in that order."""
     if as_bool(get("cluster_secure")):
         size = as_int(get("spark_port_range")) or 1
         starts = [as_int(get(name)) for name in ("spark_driver_port", "spark_block_manager_port")]
-        if ui := as_int(get("spark_app_ui_port")):
-            yield _range(ui + size, size), "masters"  # The HTTPS range follows the HTTP range, which needs no clients.
     else:
         defaults = get("spark_defaults") if isinstance(get("spark_defaults"), Mapping) else {}
         size = (as_int(defaults.get("spark.port.maxRetries", 16)) or 0) + 1
         starts = [as_int(defaults.get(name)) for name in ("spark.driver.port", "spark.blockManager.port")]
         starts.append(as_int(defaults.get("spark.driver.blockManager.port", starts[1])))
-    for start in starts:
-        yield _range(start, size) if start else RANDOM, "applications"
+    return [_range(start, size) if start else RANDOM for start in starts]
 
 
 def _range(start: int, size: int) -> str:

@@ -13,6 +13,8 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
+
 RECORD = "/opt/spark-ha/network-test"
 #: A connection to this Unix socket stops the listeners.
 CONTROL = "/run/spark-ha-network-test.sock"
@@ -96,11 +98,7 @@ def connect(endpoints: Sequence[str]) -> dict[str, str]:
 
     def attempt(endpoint: str) -> str:
         address, _, port = endpoint.rpartition(":")
-        try:
-            socket.create_connection((address, int(port)), TIMEOUT_S).close()
-        except OSError as error:
-            return "refused" if isinstance(error, ConnectionRefusedError) else (error.strerror or "timed out").lower()
-        return ""
+        return tcp_probe.connect(address, int(port), TIMEOUT_S)
 
     with ThreadPoolExecutor(max_workers=128) as pool:
         return {endpoint: error for endpoint, error in zip(endpoints, pool.map(attempt, endpoints), strict=True) if error}

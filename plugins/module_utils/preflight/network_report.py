@@ -38,7 +38,8 @@ def verdict(nodes: Nodes, results: Mapping[str, Mapping[str, Any]]) -> Verdict:
     warnings = []
     found = outcomes(nodes, {link for _, links in tests.values() for link in links}, results)
     if blocked := {link: error for link, error in found.items() if error}:
-        message = _report(nodes, blocked, {name: result["firewall"] for name, result in results.items()})
+        firewalls = {name: result["firewall"] for name, result in results.items()}
+        message = f"The network test failed. {describe_blocked(nodes, blocked, firewalls)}"
         if any(nodes[link.source].new or nodes[link.destination].new for link in blocked):
             return Verdict(message, [], {})
         warnings.append(message)
@@ -72,7 +73,7 @@ def _select_passed_records(tests: Mapping[str, tuple[str, list[Link]]], errors: 
     return {name: record for name, (record, links) in tests.items() if record and all(errors.get(link) == "" for link in links)}
 
 
-def _report(nodes: Nodes, blocked: Mapping[Link, str], firewalls: Mapping[str, str]) -> str:
+def describe_blocked(nodes: Nodes, blocked: Mapping[Link, str], firewalls: Mapping[str, str]) -> str:
     """Return the message for the blocked links. ``firewalls`` has "ufw", "firewalld ZONE" or "" for each tested host."""
 
     def labelled(name: str) -> str:
@@ -81,7 +82,7 @@ def _report(nodes: Nodes, blocked: Mapping[Link, str], firewalls: Mapping[str, s
     pairs: dict[tuple[str, str, str], list[str]] = {}
     for link, error in sorted(blocked.items()):
         pairs.setdefault((link.source, link.destination, error), []).append(link.ports)
-    lines = ["The network test failed. These TCP connections are blocked:"]
+    lines = ["These TCP connections are blocked:"]
     for (source, destination, error), ports in list(pairs.items())[:SHOWN_PAIRS]:
         lines.append(f"  {labelled(source)} -> {labelled(destination)}: {', '.join(sorted(ports, key=tested_port))} ({error})")
     if len(pairs) > SHOWN_PAIRS:

@@ -400,16 +400,9 @@ def _sessions(inventory: Inventory) -> Iterator[Problem]:
 
 def listeners(inventory: Inventory, host: str) -> list[tuple[int, str, str, str]]:
     """Return (port, variable, description, main unit) for each listener on a host. Ports that the system assigns are omitted."""
-    result = []
-    get = inventory.values.get(host, {}).get
-    for service in inventory.services(host):
-        for listener in service.ports:
-            port = as_int(get(listener.variable))
-            if port == 0 and listener.variable == "spark_worker_port" and as_bool(get("cluster_secure")):
-                port = catalogue.SECURE_WORKER_PORT
-            if catalogue.enabled(listener, get) and port is not None and 1 <= port <= 65535:
-                result.append((port, listener.variable, listener.title, service.unit))
-    return result
+    groups = [service.group for service in inventory.services(host)]
+    found = catalogue.listeners(groups, inventory.values.get(host, {}).get)
+    return [(number, port.variable, port.title, service.unit) for number, port, service in found]
 
 
 def _ports(inventory: Inventory) -> Iterator[Problem]:

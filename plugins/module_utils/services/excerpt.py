@@ -21,6 +21,20 @@ _SETTING = re.compile(r"""\s*["']?(?:export\s+|-D)?([\w.-]+)\s*[=:\s]\s*(.+)""")
 #: Matches a message of bash about spark-env-secrets.sh, which can quote any part of a secret.
 _SECRET_SCRIPT = re.compile(r"(-secrets\.sh: (?:\w+: )?\w+ \d+: ).*")
 _LABELED = re.compile(r"([\w.-]+)(?::|\s+->)\s+(?=(\S+))")
+#: Matches a log line from its level on, and the JVM's own errors.
+_ERROR = re.compile(r"\b(?:ERROR|FATAL|CRITICAL)\b|^Error\b|^Exception in thread")
+_EXCEPTION = re.compile(r"[\w.$]+(?:Exception|Error)\b")
+#: Matches systemd's report of a process's exit.
+_EXIT = re.compile(r"\.service: (?:Main|Control) process exited|\.service: Failed with result|\.service: Deactivated")
+
+
+@dataclass(frozen=True)
+class _Entry:
+    """An entry of the systemd journal. `invocation` identifies the unit's start."""
+
+    time_s: float
+    invocation: str | None
+    message: str
 
 
 @dataclass(frozen=True)
@@ -38,17 +52,42 @@ class Start:
 
 def messages(journal: str, start: Start) -> Iterator[str]:
     """Yield the log lines that belong to the given start of a unit. `journal` is the output of ``journalctl -o json``."""
+    for entry in _entries(journal):
+        if entry.invocation == start.current or (entry.time_s >= start.since and entry.invocation != start.previous):
+            yield from entry.message.splitlines()
+
+
+def error_lines(journal: str) -> list[str]:
+    """Return the first error of the latest start that has failed, and the exception that follows that error.
+
+    The current start may not have failed yet. A process that was killed logs no error, so systemd's report is returned instead.
+    """
+    starts: dict[str | None, list[str]] = {}
+    for entry in _entries(journal):
+        starts.setdefault(entry.invocation, []).extend(entry.message.splitlines())
+    for lines in reversed(starts.values()):
+        exits = [line for line in lines if _EXIT.search(line)]
+        if not exits:
+            continue
+        for index, line in enumerate(lines):
+            if match := _ERROR.search(line):
+                exceptions = [following for following in lines[index + 1 : index + 2] if _EXCEPTION.match(following)]
+                return [line[match.start() :], *exceptions]
+        # Python prints an uncaught exception last, and a shell prints its error last.
+        return lines[: lines.index(exits[0]) + 1][-2:]
+    return []
+
+
+def _entries(journal: str) -> Iterator[_Entry]:
     for line in journal.split("\n"):
         try:
             entry = json.loads(line)
-            recent = int(entry["__REALTIME_TIMESTAMP"]) >= start.since * 1e6
+            time_s = int(entry["__REALTIME_TIMESTAMP"]) / 1e6
             # journalctl prints a message with control characters as a list of bytes.
             message = entry["MESSAGE"] if isinstance(entry["MESSAGE"], str) else bytes(entry["MESSAGE"]).decode(errors="replace")
         except (ValueError, KeyError, TypeError):
             continue
-        invocation = entry.get("INVOCATION_ID") or entry.get("_SYSTEMD_INVOCATION_ID")
-        if invocation == start.current or (recent and invocation != start.previous):
-            yield from message.splitlines()
+        yield _Entry(time_s, entry.get("INVOCATION_ID") or entry.get("_SYSTEMD_INVOCATION_ID"), message)
 
 
 def configured_secrets(text: str) -> set[str]:

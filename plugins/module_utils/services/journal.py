@@ -8,7 +8,13 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import Start, configured_secrets, excerpt, messages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import (
+    Start,
+    configured_secrets,
+    error_lines,
+    excerpt,
+    messages,
+)
 
 MAX_ENTRIES = 2000
 MAX_FILE_BYTES = 1 << 20
@@ -27,10 +33,19 @@ def known_secrets(directories: Iterable[str]) -> set[str]:
 
 def quote(unit: str, start: Start, secret_directories: Iterable[str]) -> list[str]:
     """Return the relevant journal lines of one start, or no lines if the journal cannot be read."""
+    return list(excerpt(messages(_read(unit), start), known_secrets(secret_directories)))
+
+
+def last_error(unit: str, secret_directories: Iterable[str]) -> str:
+    """Return the error of a unit's latest failed start, or an empty string if the journal cannot be read."""
+    return " ".join(excerpt(error_lines(_read(unit)), known_secrets(secret_directories)))
+
+
+def _read(unit: str) -> str:
     fields = "--output-fields=MESSAGE,INVOCATION_ID,_SYSTEMD_INVOCATION_ID"
     command = ["journalctl", "--unit", unit, "--boot", f"--lines={MAX_ENTRIES}", "--output=json", "--all", "--no-pager", fields]
     try:
         done = subprocess.run(command, capture_output=True, timeout=20, check=False, stdin=subprocess.DEVNULL)
     except (OSError, subprocess.SubprocessError):
-        return []
-    return list(excerpt(messages(done.stdout.decode(errors="replace"), start), known_secrets(secret_directories)))
+        return ""
+    return done.stdout.decode(errors="replace")

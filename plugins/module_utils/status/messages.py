@@ -25,7 +25,7 @@ def start_advice(host: Host, unit: str) -> str:
     if host.units.get(f"{unit}.service", {}).get("load") == "not-found":
         return INSTALL_ADVICE
     log = f"check the log: {log_command(host, unit)}"
-    if host.units.get(f"{unit}.service", {}).get("active") in ("active", "activating"):
+    if host.is_running(f"{unit}.service"):
         return f"the service is running, so wait a minute and try again; if it still does not respond, {log}"
     return f"start the service: ansible-playbook playbooks/start.yml; {log}"
 

@@ -17,6 +17,7 @@ class Host:
 
     ``address`` is the name under which the leader lists the host's worker. ``asked`` is false if --limit excludes the host.
     ``unset`` has the variables of security.PROTECTIONS that the run does not set for the host.
+    ``cluster_ip`` and ``ssh_address`` are the inventory's cluster_ip and ansible_host.
     """
 
     name: str
@@ -26,6 +27,8 @@ class Host:
     address: str = ""
     asked: bool = True
     unset: frozenset[str] = frozenset()
+    cluster_ip: str = ""
+    ssh_address: str = ""
 
     def part(self, name: str) -> Mapping[str, Any]:
         """Return one part of the probe result, or an empty mapping if the host is unreachable or was not probed."""
@@ -35,6 +38,11 @@ class Host:
     def units(self) -> Mapping[str, Any]:
         """The state of each systemd unit, by name."""
         return self.part("units")
+
+    def is_running(self, name: str) -> bool:
+        """Return whether a unit runs, or systemd is starting it."""
+        unit = self.units.get(name, {})
+        return unit.get("active") in ("active", "activating") or bool(unit.get("restarting"))
 
     def describe_unit(self, name: str) -> str:
         """Return a human-readable description of a unit's state."""
@@ -72,12 +80,37 @@ class Cluster:
 
 
 @dataclass(frozen=True)
+class Blockage:
+    """The connections between the hosts that are blocked. ``host`` is their destination, or empty if there are several.
+
+    ``sources`` and ``affects_zookeeper`` describe only the connections that a failover needs.
+    """
+
+    message: str
+    fix: str
+    host: str
+    breaks_failover: bool
+    sources: frozenset[str]
+    affects_zookeeper: bool
+
+
+@dataclass(frozen=True)
+class Cause:
+    """A problem that explains other problems. ``symptoms`` has their codes and hosts, and a lost quorum adds its own symptoms."""
+
+    problem: Problem
+    symptoms: frozenset[tuple[str, str]]
+    affects_zookeeper: bool
+
+
+@dataclass(frozen=True)
 class ClusterView:
     """The inventory with its probe results, and the facts that several rules derive from them. ``now_s`` is the Unix time."""
 
     cluster: Cluster
     inventory: Sequence[Host]
     now_s: float
+    blockage: Blockage | None = None
 
     @cached_property
     def hosts(self) -> list[Host]:
@@ -148,6 +181,12 @@ class Findings:
     problems: list[Problem] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
+    causes: list[Cause] = field(default_factory=list)
+
+    def cause(self, cause: Cause) -> None:
+        """Record a problem that explains later problems."""
+        self.problems.append(cause.problem)
+        self.causes.append(cause)
 
     def problem(self, code: str, host: str, message: str, fix: str) -> None:
         """Record a problem."""

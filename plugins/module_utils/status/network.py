@@ -30,13 +30,25 @@ NAMES_FIX = "run ansible-playbook site.yml, which repairs /etc/hosts and restart
 
 @dataclass(frozen=True)
 class Node:
-    """A host that was probed. ``name`` is its cluster_address, ``ports`` uses the keys of PORTS, and ``network`` is the probe result."""
+    """A host that was probed. ``name`` is its cluster_address, ``ports`` uses the keys of PORTS, and ``network`` is the probe result.
+
+    ``cluster_ip`` and ``ssh_address`` are the inventory's cluster_ip and ansible_host.
+    """
 
     host: str
     groups: frozenset[str]
     name: str
     ports: Mapping[str, int]
     network: Mapping[str, Any]
+    cluster_ip: str = ""
+    ssh_address: str = ""
+
+    @property
+    def planned_address(self) -> str:
+        """The address that site.yml would write for the host's name, or an empty string if site.yml selects or looks up the address."""
+        if is_address(self.name) or not self.network.get("is_managed"):
+            return ""
+        return self.cluster_ip or (self.ssh_address if self.ssh_address in self.network["addresses"] else "")
 
     def resolves(self, name: str) -> list[str] | None:
         """Return the addresses of a name on this host, or None if they are unknown."""
@@ -63,7 +75,7 @@ def problems(nodes: Sequence[Node], all_groups: Sequence[frozenset[str]]) -> Ite
         others = {group for groups, count in kinds.items() if count > (groups == node.groups) for group in groups}
         needed = {kind: port for kind, port in node.ports.items() if others & PORTS[kind][1]}
         bound = {kind: node.network["listeners"].get(str(port), []) for kind, port in needed.items()}
-        wrong = [*_own_name(node, bound), *_peer_names(node, by_name, owners)]
+        wrong = [*(_own_name(node, bound) if others else ()), *_peer_names(node, by_name, owners)]
         if wrong:
             more = f" (and {len(wrong) - 3} more names)" if len(wrong) > 3 else ""
             fix = f"{NAMES_FIX}. If the problem remains, correct the DNS, cluster_ip, or the lines in /etc/hosts outside spark-ha's block"
@@ -75,20 +87,43 @@ def problems(nodes: Sequence[Node], all_groups: Sequence[frozenset[str]]) -> Ite
             yield "loopback_listener", node.host, message, fix
 
 
+def warnings(nodes: Sequence[Node]) -> Iterator[str]:
+    """Yield a warning for each host that still works with an address other than the inventory's."""
+    for node in nodes:
+        address = (node.resolves(node.name) or [""])[0]
+        if node.planned_address not in ("", address) and address in node.network["addresses"] and not is_loopback(address):
+            yield f"{node.name} resolves to {address}, but the inventory selects {node.planned_address}; run ansible-playbook site.yml"
+
+
+def has_wrong_own_name(node: Node) -> bool:
+    """Return whether a host's services cannot use the host's own name."""
+    return any(_own_name(node, {kind: node.network["listeners"].get(str(port), []) for kind, port in node.ports.items()}))
+
+
 def _own_name(node: Node, bound: Mapping[str, Sequence[str]]) -> Iterator[str]:
     """Yield a message if the host's own name does not resolve to an address that its services can bind at their next start."""
     addresses = node.resolves(node.name)
-    if addresses is None or not bound:
+    # A worker that cannot start has no known port.
+    if addresses is None or not (bound or WORKER in node.groups):
         return
     if reason := _unusable(node.name, addresses):
         yield reason
-    elif addresses[0] not in node.network["addresses"]:
-        # The name resolves to an address that is not on this host, which is valid behind NAT. It is a problem only if a service is bound to
-        # a non-wildcard address other than the resolved one. ZooKeeper's client port is ignored, because zookeeper_client_address may bind
-        # that port elsewhere.
-        listening = {address for kind, found in bound.items() if kind != "zookeeper_client" for address in found}
-        if moved_reason(node.name, addresses, listening):
-            yield f"{node.name} resolves to {addresses[0]}, which is not an address of this host"
+    elif addresses[0] not in node.network["addresses"] and not _is_translated(node, addresses, bound):
+        own = [address for address in node.network["addresses"] if not is_loopback(address)]
+        actual = [address for address in (node.planned_address, node.ssh_address) if address in own][:1] or own
+        yield f"{node.name} resolves to {addresses[0]}, but the address of {node.host} is {' or '.join(actual) or 'unknown'}"
+
+
+def _is_translated(node: Node, addresses: Sequence[str], bound: Mapping[str, Sequence[str]]) -> bool:
+    """Return whether NAT explains why a host lacks the address of its own name."""
+    if node.planned_address not in ("", addresses[0]):
+        return False
+    # Masters and workers bind to the name. ZooKeeper can listen on all addresses instead.
+    if node.groups & {MASTER, WORKER} and not node.network.get("can_bind", True):
+        return False
+    # ZooKeeper's client port is ignored, because zookeeper_client_address may bind that port elsewhere.
+    listening = {address for kind, found in bound.items() if kind != "zookeeper_client" for address in found}
+    return not moved_reason(node.name, addresses, listening)
 
 
 def _peer_names(node: Node, by_name: Mapping[str, Node], owners: Mapping[str, str]) -> Iterator[str]:

@@ -34,13 +34,26 @@ def probe(own_name: str, peers: Sequence[str], timeout_s: float) -> dict[str, An
     current = addresses_by_name(_read("/etc/hosts").splitlines())
     changed = [name for name, addresses in deployed.items() if current.get(name) != addresses][:MAX_CHANGED_NAMES]
     ports = dict.fromkeys(changed, 0) | {name.lower(): int(port) for name, _, port in (peer.rpartition(":") for peer in peers)}
+    own_name = own_name.lower()
+    names = look_up_all({own_name: 0} | {name: ports[name] for name in ports if name != own_name}, deployed, timeout_s)
+    own_lookup = names[own_name]
     return {
         "addresses": own_addresses(),
         "listeners": {str(port): sorted(addresses) for port, addresses in listeners().items()},
-        "names": look_up_all(
-            {own_name.lower(): 0} | {name: ports[name] for name in ports if name != own_name.lower()}, deployed, timeout_s
-        ),
+        "names": names,
+        "is_managed": own_name in deployed,
+        "can_bind": not own_lookup or not own_lookup["addresses"] or _can_bind(own_lookup["addresses"][0]),
     }
+
+
+def _can_bind(address: str) -> bool:
+    """Return whether a service could listen on an address. A host can also allow that for an address that it lacks."""
+    try:
+        with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET) as test:
+            test.bind((address, 0))
+    except OSError:
+        return False
+    return True
 
 
 def look_up(name: str, port: int, deployed: Sequence[str], timeout_s: float) -> dict[str, Any]:

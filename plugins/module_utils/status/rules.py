@@ -3,6 +3,7 @@
 A cluster is healthy if exactly one master is ALIVE, all other masters can take over, the leader lists every worker of the inventory as
 ALIVE or drained, and every ZooKeeper server is serving with all followers in sync. Names must resolve correctly, ports must be reachable
 from other hosts, and no host may have failed verification. Each deviation is reported as a problem with a code, a message and a fix.
+Causes come first, and the symptoms that they explain are omitted.
 A secure cluster must also have valid certificates and reject clients without credentials.
 Hosts that --limit excludes are not evaluated.
 
@@ -17,6 +18,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.checks import (
     auxiliary,
+    causes,
     deployment,
     hosts,
     masters,
@@ -28,7 +30,14 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.checks.
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
     reset_command,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import Cluster, ClusterView, Findings, Host, Problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import (
+    Blockage,
+    Cluster,
+    ClusterView,
+    Findings,
+    Host,
+    Problem,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.report import SCHEMA, build_report
 
 __all__ = ["NO_PYTHON", "RULES", "SCHEMA", "Cluster", "Host", "Problem", "judge", "lacks_python", "reset_command"]
@@ -37,6 +46,9 @@ __all__ = ["NO_PYTHON", "RULES", "SCHEMA", "Cluster", "Host", "Problem", "judge"
 RULES: tuple[Callable[[ClusterView, Findings], None], ...] = (
     # An expired certificate makes services appear to be down, so it is reported first.
     protection.check_security,
+    causes.check_names,
+    causes.check_connections,
+    causes.check_restarts,
     masters.check_each_master,
     masters.check_one_leader,
     masters.check_upload_copies,
@@ -50,7 +62,7 @@ RULES: tuple[Callable[[ClusterView, Findings], None], ...] = (
     auxiliary.check_services,
     auxiliary.check_connect,
     deployment.check_implementations,
-    hosts.check_network,
+    causes.omit_symptoms,
     deployment.check_enabled,
     deployment.check_verification,
     deployment.check_records,
@@ -71,12 +83,12 @@ RULES: tuple[Callable[[ClusterView, Findings], None], ...] = (
 )
 
 
-def judge(cluster: Cluster, inventory: Sequence[Host], now_s: float = 0.0) -> dict[str, Any]:
+def judge(cluster: Cluster, inventory: Sequence[Host], now_s: float = 0.0, blockage: Blockage | None = None) -> dict[str, Any]:
     """Return the health report, with the state of each host and of the ensemble, all problems and the verdict.
 
     ``now_s`` is the Unix time against which the certificates are checked.
     """
-    view = ClusterView(cluster, inventory, now_s)
+    view = ClusterView(cluster, inventory, now_s, blockage)
     findings = Findings()
     for rule in RULES:
         rule(view, findings)

@@ -36,12 +36,17 @@ def render(report: Mapping[str, Any]) -> str:
     if not report.get("secure") and any(problem["code"] == "variable_missing" for problem in report["problems"]):
         del lines[1:]  # The probes had no credentials, so running services appear to be down.
     lines += [f"Note: {note}" for note in report["notes"]]
-    lines += [f"Warning: {warning}" for warning in report.get("warnings", ())]
+    lines += [f"Warning: {_indent(warning)}" for warning in report.get("warnings", ())]
     if report["problems"]:
         lines += ["", "What to do:"]
-        lines += [f"  - {problem['message']}\n    {problem['fix']}" for problem in report["problems"]]
+        lines += [f"  - {problem['message']}\n    {_indent(problem['fix'])}" for problem in report["problems"]]
     lines += ["", report["verdict"]]
     return "\n".join(lines)
+
+
+def _indent(text: str) -> str:
+    """Indent the lines after the first, as in the list of blocked connections."""
+    return text.replace("\n", "\n    ")
 
 
 def _releases(report: Mapping[str, Any]) -> list[str]:

@@ -17,7 +17,7 @@
     only_if_stopped: "{{ _service_step.only_if_stopped }}"
     repair: "{{ _service_step.repair }}"
     safety: "{{ _service_safety if _service_step.checked else omit }}"
-    masked_directories: ["{{ spark_conf_dir }}", "{{ zookeeper_conf_dir }}", "{{ sparkd_secrets_dir }}", "{{ cluster_master_secrets_dir }}"]
+    masked_directories: "{{ cluster_masked_directories }}"
     daemons: "{{ spark_daemons }}"
     accept_driver_loss: "{{ __service_plan.accept_driver_loss }}"
 

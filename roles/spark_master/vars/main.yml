@@ -97,3 +97,10 @@ _spark_master_removed: >-
 _spark_master_mark: "{{ hostvars[_spark_master_moved | first].__spark_master_mark.stdout | from_json }}"
 _spark_master_separates: >-
   {{ __preflight_verdict.replaces_ssh_keys | default(false) and cluster_has_spark and 'preflight_without_python' not in group_names }}
+
+# The servers are sorted, so that another order of the inventory restarts no master.
+_spark_master_other_servers: "{{ cluster_ensemble | reject('eq', inventory_hostname) | sort }}"
+_spark_master_quorum_servers: >-
+  {{ _spark_master_other_servers | spark_ha.standalone.endpoints(hostvars, 'zookeeper_peer_port')
+     | zip(_spark_master_other_servers | spark_ha.standalone.endpoints(hostvars, 'zookeeper_election_port') | map('split', ':') | map('last'))
+     | map('join', ':') | join(',') }}

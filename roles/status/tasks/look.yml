@@ -14,6 +14,8 @@
     spark_defaults: "{{ spark_conf_dir }}/spark-defaults.conf"
     peers: "{{ group_names | spark_ha.standalone.status_peers(groups, hostvars, not cluster_option.zookeeper_external) }}"
     ports: "{{ lookup('spark_ha.standalone.catalogue', 'host_ports') }}"
+    connections: "{{ lookup('spark_ha.standalone.catalogue', 'host_connections') if _status_tests_network else {} }}"
+    masked_directories: "{{ cluster_masked_directories }}"
     secure: "{{ cluster_option.cluster_secure }}"
     protected_ports: "{{ _status_protected_ports if cluster_option.cluster_secure else {} }}"
     python: "{{ spark_python | default(cluster_python, true) if cluster_has_spark else '' }}"
@@ -31,6 +33,22 @@
   changed_when: false
   check_mode: false
 
+- name: Select the connections to test
+  network_test:
+    step: plan_status
+    failed_links: "{{ _status_failed_links | default('') }}"
+  register: __status_plan
+  run_once: true
+
+- name: Open new connections to the other hosts
+  network_test: {step: connect_status}
+  # The programs ufw and firewall-cmd need root.
+  become: "{{ true if cluster_option.cluster_secure or cluster_option.zookeeper_tls else omit }}"
+  register: __status_connections
+  ignore_unreachable: true
+  failed_when: false
+  check_mode: false
+
 - name: Evaluate cluster health
   cluster_report:
     cluster: "{{ _status_cluster }}"
@@ -38,6 +56,7 @@
     file: "{{ status_file }}"
     wait_s: "{{ cluster_option.status_wait_s }}"
     started: "{{ _status_started | default(0) }}"
+    failed_links: "{{ _status_failed_links | default('') }}"
     must_be_healthy: "{{ cluster_option.status_must_be_healthy }}"
   register: __status_report
   run_once: true
@@ -48,3 +67,4 @@
     apply: {tags: [status_run]}
   vars:
     _status_started: "{{ __status_report.started }}"
+    _status_failed_links: "{{ __status_report.failed_links }}"

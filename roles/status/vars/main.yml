@@ -35,3 +35,5 @@ _status_protected_ports:
 _status_units: >-
   {{ lookup('spark_ha.standalone.catalogue', 'host_units')
      | reject('in', [] if spark_recovery_mode == 'ZOOKEEPER' else [cluster_unit_latchkeeper]) }}
+# The role preflight declares this variable, but is not part of this play.
+_status_tests_network: "{{ cluster_option.preflight_network_test | default(true) }}"

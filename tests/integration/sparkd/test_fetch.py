@@ -4,7 +4,10 @@ import hashlib
 import json
 import re
 import shlex
+import shutil
+import subprocess
 import sys
+import time
 
 import pytest
 from cluster_helpers import leading, standing_by
@@ -155,3 +158,43 @@ def test_a_viewer_cannot_fetch_from_the_leader_or_the_worker(sparkd, cluster):
     client.tls.context.load_cert_chain(cluster.shape.web_tls.key_file)  # The reverse proxy presents this certificate for a viewer.
     answer = request(("127.0.0.1", cluster.ports.workers[0].web), "GET", f"/files?owner={driver}&number=1&path=&offset=0", tls=client.tls)
     assert (answer.status, answer.body["error"][:15]) == (403, "Only the leader")
+
+
+def test_a_reverted_worker_marks_its_files_and_a_reset_worker_keeps_them(tmp_path, monkeypatch, capfd):
+    with LocalCluster(tmp_path / "up", masters=1, workers=1, recovery="filesystem") as cluster:
+        monkeypatch.chdir(tmp_path)
+        monkeypatch.setenv("SPARKD_MASTERS", ",".join(f"{host}:{port}" for host, port in cluster.rest))
+        client = cluster.client()
+        worker_directory = cluster.directory / "worker-1"
+
+        def sparkd(*words, code=0):
+            exit_code, output = cli.run(words), capfd.readouterr()
+            assert exit_code == code, output
+            return output
+
+        def restart_worker(change):
+            cluster.stop("worker-1")
+            change()
+            started_ms = time.time() * 1000
+            cluster.start_one("worker-1")
+            until(lambda: any(row["state"] == "ALIVE" and row["lastheartbeat"] > started_ms for row in client.workers()))
+
+        earlier = driver_of(sparkd("submit", "--follow", "--", "sh", "-c", "echo data | tee out.txt"))
+        script = f"echo part1 | tee out.txt; until [ -e {tmp_path}/continue ]; do sleep 0.1; done; echo part2 | tee -a out.txt"
+        reverted = sparkd("submit", "--", "sh", "-c", script).out.strip()
+        log = cluster.work_dir("worker-1") / reverted / "1/stdout"
+        until(lambda: log.exists() and log.read_text())
+        subprocess.run(["cp", "-a", worker_directory, tmp_path / "snapshot"], check=True)
+        (tmp_path / "continue").touch()
+        until(lambda: client.driver(reverted)["state"] == "FINISHED")
+        assert sparkd("logs", reverted) == ("part1\npart2\n", "")
+
+        restart_worker(lambda: (shutil.rmtree(worker_directory), (tmp_path / "snapshot").rename(worker_directory)))
+        assert "older than the job's result" in sparkd("fetch", reverted, "out.txt", code=1).err
+        logs = sparkd("logs", reverted)
+        assert (logs.out, logs.err.count("may be incomplete")) == ("part1\n", 1)
+
+        restart_worker(lambda: sparkd("reset-worker", "--work-dir", str(cluster.work_dir("worker-1"))))
+        assert sparkd("logs", earlier) == ("data\n", "")
+        sparkd("fetch", earlier, "out.txt")
+        assert (tmp_path / "out.txt").read_text() == "data\n"

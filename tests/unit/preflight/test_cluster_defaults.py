@@ -152,6 +152,17 @@ def test_adding_and_removing_the_line_lists_the_changes_except_explicit_settings
         assert all_names - {line.partition(":")[0] for line in lines} == {"cluster_secure", "zookeeper_init_limit", TRACKING}
 
 
+def test_a_variable_that_the_line_replaces_is_listed_only_if_its_deployed_value_differs():
+    before = NO_LINE | {"cluster_secure": True, "spark_silence_timeout_s": 15, "spark_defaults": {TRACKING: False}}
+    lines = cluster_defaults.changes(needs(LINE), deployed(before))
+    assert "spark_silence_timeout_s: 15 -> 5" in lines
+    assert [line for line in lines if line.startswith(("cluster_secure", TRACKING))] == []
+
+
+def test_the_record_has_no_login():
+    assert "canary" not in recommended.record(values(LINE | {"spark_python_packages": ["a @ https://ada:canary@example.com/a.whl"]}))
+
+
 def test_nothing_is_listed_for_a_new_or_unchanged_cluster():
     assert cluster_defaults.changes(needs(LINE), new_hosts()) == []
     assert cluster_defaults.changes(needs(LINE), deployed(LINE | {"spark_job_limits": True})) == []

@@ -22,6 +22,7 @@ def test_units_of_systemctl_show() -> None:
         "says": "ALIVE",
         "restarts": 2,
         "daemons": "",
+        "restarting": False,
     }
     assert units["b.service"]["load"] == "not-found" and units["b.service"]["restarts"] == 0
 

@@ -63,7 +63,7 @@ def test_loopback_is_accepted_if_no_other_host_needs_the_port() -> None:
         ({"b": ["127.0.0.1"]}, "loopback"),
         ({"b": ["10.0.0.3"]}, "which is an address of c"),
         ({"b": ["10.9.9.9", "10.0.0.2"]}, "does not lead to b"),
-        ({"a": ["10.9.9.9"]}, "not an address of this host"),
+        ({"a": ["10.9.9.9"]}, "but the address of a is"),
     ],
 )
 def test_wrong_names_are_reported(names: dict[str, list[str]], text: str) -> None:

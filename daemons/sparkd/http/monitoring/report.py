@@ -24,6 +24,7 @@ from ..pacing import Pacer
 from ..proxy import upstream
 from ..proxy.reverse_proxy import worker_origins
 from ..steps import scan
+from . import connections
 
 #: Timeout in seconds for reading the metrics of all workers. A client waits 10 s for the report.
 TIMEOUT_S = 8.0
@@ -49,13 +50,20 @@ class HealthReport:
         return await asyncio.shield(self._task)
 
     async def _build(self) -> Json:
-        metrics, expected_workers, workers, crash_loops = await asyncio.gather(
+        metrics, expected_workers, workers, crash_loops, probed = await asyncio.gather(
             self._scrape(),
             asyncio.to_thread(_read_workers_file, self._daemon.settings.workers_file),
             self._query_workers(),
             self._find_crash_loops(),
+            connections.probe_all(self._daemon),
         )
-        return {"metrics": health_metrics.parse(metrics.decode()), **expected_workers, "workers": workers, "crash_loops": crash_loops}
+        return {
+            "metrics": health_metrics.parse(metrics.decode()),
+            **expected_workers,
+            "workers": workers,
+            "crash_loops": crash_loops,
+            "connections": probed,
+        }
 
     async def _find_crash_loops(self) -> list[str]:
         cluster = self._daemon.cluster()

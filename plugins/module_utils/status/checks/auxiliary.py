@@ -6,7 +6,6 @@ from collections.abc import Sequence
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import AUXILIARY, Service
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
-    INSTALL_ADVICE,
     log_command,
     start_advice,
 )
@@ -28,9 +27,7 @@ def _check_main_unit(hosts: Sequence[Host], findings: Findings, service: Service
         unit = host.units.get(service.unit)
         if unit and unit["active"] != "active":
             message = f"the {what} on {host.name} is not running ({host.describe_unit(service.unit)})"
-            log = log_command(host, service.unit.partition(".")[0])
-            fix = f"start the service: ansible-playbook playbooks/start.yml; check the log: {log}"
-            findings.problem(f"{service.name}_down", host.name, message, INSTALL_ADVICE if unit["load"] == "not-found" else fix)
+            findings.problem(f"{service.name}_down", host.name, message, start_advice(host, service.unit.removesuffix(".service")))
 
 
 def _check_event_logs(view: ClusterView, findings: Findings) -> None:

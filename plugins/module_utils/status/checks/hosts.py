@@ -1,4 +1,4 @@
-"""Health rules for the hosts' reachability, network and disks."""
+"""Health rules for the hosts' reachability and disks."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import health
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status import network
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
     abbreviate,
 )
@@ -37,29 +36,14 @@ def check_reachable(view: ClusterView, findings: Findings) -> None:
         elif forget_command:
             message = f"{host.name} is unreachable: its ssh host key has changed"
             fix = f"if the host was reinstalled, run: {forget_command}"
+        elif "host key verification failed" in host.error.lower():
+            message = f"{host.name} is unreachable: ssh does not know its host key{f' for {host.ssh_address}' if host.ssh_address else ''}"
+            fix = "if the host has a new address, ssh to it once and verify the fingerprint; then check the status again"
         else:
             reason = f": {host.error[:200]}" if host.error else ""
             message = f"{host.name} is unreachable{reason}"
             fix = f"check that the host is up: ansible {host.name} -m ansible.builtin.ping"
         findings.problem("host_lost", host.name, message, fix)
-
-
-def check_network(view: ClusterView, findings: Findings) -> None:
-    """Record names that resolve wrongly, and ports that other hosts need but that are bound to loopback."""
-    nodes = []
-    for host in view.inventory:
-        if host.probe and host.probe.get("network"):
-            ports = dict(host.probe["ports"])
-            # A worker may choose a random port at startup. Take the port from the leader's list, or else from the end of the worker id.
-            worker_id = host.part("worker").get("id", "")
-            port = str(view.listed_worker(host).get("port") or worker_id.rpartition("-")[2])
-            if port.isdigit():
-                ports["worker"] = int(port)
-            nodes.append(network.Node(host.name, host.groups, host.probe["address"], ports, host.probe["network"]))
-    for problem in network.problems(nodes, [host.groups for host in view.inventory]):
-        findings.problem(*problem)
-    if slow := [node.host for node in nodes if None in node.network["names"].values()]:
-        findings.warnings.append(f"name lookups timed out on {abbreviate(slow)}; check the DNS servers, or increase status_timeout_s")
 
 
 def check_disks(view: ClusterView, findings: Findings) -> None:

@@ -60,9 +60,11 @@ def check_one_leader(view: ClusterView, findings: Findings) -> None:
     elif len(alive) > 1:
         findings.problems.append(health.two_leaders([host.name for host in alive]))
     elif _is_leaderless(view):
+        logs = log_command(None, "spark-master")
         fix = "start a master: ansible-playbook playbooks/start.yml"
+        if all(host.is_running("spark-master.service") for host in masters):
+            fix = f"the masters are running, so check their logs: {logs}"
         if view.cluster.recovery_mode == "ZOOKEEPER" and any("status" in host.part("master") for host in masters):
-            logs = log_command(None, "spark-master")
             fix = f"the masters need ZooKeeper to elect a leader; check the ensemble, then the masters' logs: {logs}"
         findings.problems.append(health.no_leader(fix))
 

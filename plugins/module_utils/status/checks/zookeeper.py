@@ -12,6 +12,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.ensembl
     managed_ensemble,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
+    log_command,
     start_advice,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings
@@ -29,7 +30,16 @@ def check_managed_ensemble(view: ClusterView, findings: Findings) -> None:
             findings.problems.append(health.zookeeper_down(host.name, f"({unit}): {_reason(response)}", start_advice(host, "zookeeper")))
     ensemble = managed_ensemble(view)
     if ensemble:
-        _check_quorum(ensemble, findings, "start the missing servers: ansible-playbook playbooks/start.yml")
+        _check_quorum(ensemble, findings, _quorum_fix(view))
+
+
+def _quorum_fix(view: ClusterView) -> str:
+    servers = view.members(ZOOKEEPER)
+    if any(host.probe is not None and not host.is_running("zookeeper.service") for host in servers):
+        return "start the missing servers: ansible-playbook playbooks/start.yml"
+    if any(host.probe is None for host in servers):
+        return "start or reconnect the unreachable hosts"
+    return f"all servers are running; if they elect no leader within a minute, check the log: {log_command(servers[0], 'zookeeper')}"
 
 
 def check_external_ensemble(view: ClusterView, findings: Findings) -> None:

@@ -100,6 +100,8 @@ cluster_web_scheme: "{{ 'https' if cluster_option.cluster_secure else 'http' }}"
 # The path is empty if the warehouse is on a Hadoop file system. The first two hosts create marker files there; see the role verify.
 cluster_warehouse_path: "{{ spark_warehouse_dir if spark_warehouse_dir | default('', true) is match('/') else '' }}"
 cluster_warehouse_hosts: "{{ (cluster_connect + cluster_workers) | unique }}"
+# Secrets from the files in these directories are masked where a message quotes a service's log.
+cluster_masked_directories: "{{ [spark_conf_dir, zookeeper_conf_dir, sparkd_secrets_dir, cluster_master_secrets_dir] }}"
 cluster_has_catalog: "{{ spark_catalog_url | default('', true) | trim | lower not in ['', 'none'] }}"
 cluster_has_connectors: "{{ cluster_option.spark_connectors | length > 0 or cluster_has_catalog }}"
 

@@ -35,7 +35,7 @@ def found(*masters: MasterReport) -> list[str]:
 
 WORKER = ListedWorker("worker-1", "w", "ALIVE", registered_ms=2)
 DEAD = replace(WORKER, state="DEAD")
-STANDBY = MasterReport(("b", 6066), host="b", status="STANDBY", election=JOINED, metrics=metrics())
+STANDBY = MasterReport(("b", 6066), host="b", status="STANDBY", election=JOINED, metrics=metrics(), connections=())
 LEADER = replace(STANDBY, address=("a", 6066), host="a", status="ALIVE", workers=[WORKER])
 
 

@@ -326,7 +326,7 @@ def test_failed_startup_releases_the_work_directory_lock(tmp_path: Path) -> None
     (tmp_path / ".sparkd").mkdir()
     (tmp_path / ".sparkd/state.json").write_text("{")
     for _ in range(2):  # The second try would fail differently if the lock were still held.
-        with pytest.raises(WorkDirError, match="cannot be read"):
+        with pytest.raises(WorkDirError, match="is damaged"):
             Worker(settings(tmp_path, 1))
 
 

@@ -1,0 +1,92 @@
+"""Plan and evaluate the status's form of the network test, which opens no listeners. No I/O.
+
+The status has already probed each host, so the plan includes only reachable hosts, and knows the ports on which a service listens.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network, network_report
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Node, Nodes, tested_port
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.tcp_probe import REFUSED
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import Blockage
+
+#: The result of the module cluster_probe for each reachable host.
+Probes = Mapping[str, Mapping[str, Any]]
+#: The kinds of hosts that connect to ZooKeeper's ports.
+_ZOOKEEPER_SOURCES = ("control", "zookeeper")
+_WILDCARDS = ("0.0.0.0", "::")  # noqa: S104 - Nothing binds to these addresses here.
+
+
+def nodes_of(probes: Probes) -> dict[str, Node]:
+    """Return the hosts whose names resolve, each with the address to which the other hosts connect."""
+    masters = [probe for probe in probes.values() if "masters" in probe["connections"]["kinds"]]
+    nodes = {}
+    for name, probe in probes.items():
+        # Behind NAT, a host can resolve its own name to an address that the other hosts do not use.
+        resolvers = [*(master for master in masters if master is not probe), probe]
+        lookups = (resolver["network"]["names"].get(probe["address"].lower()) for resolver in resolvers)
+        address = next((lookup["addresses"][0] for lookup in lookups if lookup and lookup["addresses"]), "")
+        if address:
+            needs = probe["connections"]
+            nodes[name] = Node(name, address, needs["kinds"], needs["ports"], client_ports=needs["client_ports"])
+    return nodes
+
+
+def links_of(nodes: Nodes) -> list[Link]:
+    """Return the connections to test."""
+    return sorted({link for _, links in network.plan(nodes).values() for link in links})
+
+
+def endpoint(nodes: Nodes, link: Link) -> str:
+    """Return the address and the port to which a link's source connects."""
+    return f"{nodes[link.destination].ip}:{tested_port(link.ports)}"
+
+
+def failed_links(probes: Probes, nodes: Nodes, errors: Mapping[str, Mapping[str, str]]) -> dict[Link, str]:
+    """Return the error of each failed link. `errors` has each source's errors by endpoint. A refusal passes where nothing listens."""
+    failed = {}
+    for link in links_of(nodes):
+        error = errors.get(link.source, {}).get(endpoint(nodes, link))
+        if error and (error != REFUSED or _is_listening(probes[link.destination], nodes[link.destination].ip, link)):
+            failed[link] = error
+    return failed
+
+
+def _is_listening(probe: Mapping[str, Any], ip: str, link: Link) -> bool:
+    listeners = probe["network"]["listeners"].get(str(tested_port(link.ports)), ())
+    return any(address.removeprefix("::ffff:") in (ip, *_WILDCARDS) for address in listeners)
+
+
+def blockage(probes: Probes, nodes: Nodes, blocked: Mapping[Link, str], firewalls: Mapping[str, str]) -> Blockage | None:
+    """Describe the blocked links. `firewalls` has the firewall program of each host on which it is known."""
+    if not blocked:
+        return None
+    needed = [link for link in blocked if _failover_needs(probes, nodes, link)]
+    subject = "a failover needs new TCP connections that are blocked" if needed else "new TCP connections are blocked"
+    destinations = {link.destination for link in needed or blocked}
+    return Blockage(
+        message=f"{subject}{_summarize(needed or blocked)}",
+        fix=network_report.describe_blocked(nodes, blocked, {name: firewalls.get(name, "") for name in nodes}),
+        host=next(iter(destinations)) if len(destinations) == 1 else "",
+        breaks_failover=bool(needed),
+        sources=frozenset(link.source for link in needed),
+        affects_zookeeper=any(nodes[link.destination].ports[link.ports] in _ZOOKEEPER_SOURCES for link in needed),
+    )
+
+
+def _failover_needs(probes: Probes, nodes: Nodes, link: Link) -> bool:
+    takes_part = not {"control", "workers"}.isdisjoint(nodes[link.source].kinds)
+    return takes_part and link.ports in probes[link.destination]["connections"]["failover_ports"]
+
+
+def _summarize(links: Collection[Link]) -> str:
+    """Return the hosts and the ports as the end of a sentence. A single source is named, because its own rules may be the cause."""
+    sources = sorted({link.source for link in links})
+    destinations = sorted({link.destination for link in links})
+    ports = sorted({link.ports for link in links}, key=tested_port)
+    origin = f" from {sources[0]}" if len(sources) == 1 else ""
+    return f"{origin} to {name_list(destinations)} ({'port' if len(ports) == 1 else 'ports'} {name_list(ports)})"

@@ -1,0 +1,54 @@
+"""Connect the status's network test to the results that the hosts have registered."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_status
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import Blockage
+
+
+@dataclass(frozen=True)
+class Evaluation:
+    """The result of one round. `failed` has this round's failed links as JSON, and `blockage` those that also failed in the last round."""
+
+    failed: str = ""
+    blockage: Blockage | None = None
+
+
+def plan(variables: Mapping[str, Any], earlier_failures: str) -> str:
+    """Return each host's work as JSON. The firewall programs are slow to query, so only a repeated round detects them."""
+    nodes = network_status.nodes_of(_probes(variables))
+    work: dict[str, dict[str, Any]] = {}
+    for link in network_status.links_of(nodes):
+        for name in (link.source, link.destination):
+            work.setdefault(name, {"ip": nodes[name].ip, "connect": [], "find_firewall": bool(earlier_failures)})
+        work[link.source]["connect"].append(network_status.endpoint(nodes, link))
+    return json.dumps(work)
+
+
+def evaluate(variables: Mapping[str, Any], earlier_failures: str) -> Evaluation:
+    """Compare this round with the previous round. A service that restarts between a probe and a connection fails only one round."""
+    probes = _probes(variables)
+    measured = {name: variables["hostvars"].raw_get(name).get("__status_connections", {}).get("measured") or {} for name in probes}
+    if not any(measured.values()):
+        return Evaluation()
+    nodes = network_status.nodes_of(probes)
+    failed = network_status.failed_links(probes, nodes, {name: result.get("errors", {}) for name, result in measured.items()})
+    earlier = {Link(*link) for link in json.loads(earlier_failures or "[]")}
+    blocked = {link: error for link, error in failed.items() if link in earlier}
+    firewalls = {name: result.get("firewall", "") for name, result in measured.items()}
+    return Evaluation(json.dumps(list(failed)) if failed else "", network_status.blockage(probes, nodes, blocked, firewalls))
+
+
+def _probes(variables: Mapping[str, Any]) -> dict[str, Any]:
+    probes = {}
+    for name in variables["ansible_play_hosts"]:
+        result = variables["hostvars"].raw_get(name).get("__status_probe") or {}
+        if (result.get("probe") or {}).get("connections") and not result.get("unreachable"):
+            probes[name] = result["probe"]
+    return probes
