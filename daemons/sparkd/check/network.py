@@ -61,7 +61,12 @@ def _should_accept(connection: Connection, masters: Sequence[MasterReport]) -> b
         return _host_is_up(connection.host, masters)
     if connection.service == "master":
         return any(f"{master.host}:{connection.port}" in _endpoints(master) for master in masters if master.host == connection.host)
-    # A starting ZooKeeper server opens its client port before its election port, so only a serving server must accept both.
+    # The result of `srvr` can be some seconds old, so a current probe must also show that the server is running.
+    return _is_serving(connection, masters) and "" in zookeeper_errors(connection.host, masters)
+
+
+def _is_serving(connection: Connection, masters: Sequence[MasterReport]) -> bool:
+    """Return whether a ZooKeeper server has finished its start, in which it opens its client port before its election port."""
     for master in masters:
         serving = master.metrics["zookeeper_serving"] if master.metrics else {}
         for server, is_serving in serving.items():

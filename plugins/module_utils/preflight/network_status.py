@@ -66,10 +66,10 @@ def blockage(probes: Probes, nodes: Nodes, blocked: Mapping[Link, str], firewall
     if not blocked:
         return None
     needed = [link for link in blocked if _failover_needs(probes, nodes, link)]
-    subject = "a failover needs new TCP connections that are blocked" if needed else "new TCP connections are blocked"
+    consequence = ", and a failover needs them" if needed else ""
     destinations = {link.destination for link in needed or blocked}
     return Blockage(
-        message=f"{subject}{_summarize(needed or blocked)}",
+        message=f"new TCP connections{_summarize(needed or blocked)} are blocked{consequence}",
         fix=network_report.describe_blocked(nodes, blocked, {name: firewalls.get(name, "") for name in nodes}),
         host=next(iter(destinations)) if len(destinations) == 1 else "",
         breaks_failover=bool(needed),
@@ -84,7 +84,7 @@ def _failover_needs(probes: Probes, nodes: Nodes, link: Link) -> bool:
 
 
 def _summarize(links: Collection[Link]) -> str:
-    """Return the hosts and the ports as the end of a sentence. A single source is named, because its own rules may be the cause."""
+    """Return the hosts and the ports as a part of a sentence. A single source is named, because its own rules may be the cause."""
     sources = sorted({link.source for link in links})
     destinations = sorted({link.destination for link in links})
     ports = sorted({link.ports for link in links}, key=tested_port)

@@ -107,6 +107,7 @@ spark_master_port: 7077 # RPC port of the master. It can be set per host. Sets S
 spark_master_webui_port: 8080 # Port of the master's web UI and its /json/ endpoint. Sets SPARK_MASTER_WEBUI_PORT and spark.master.ui.port.
 spark_worker_port: 0 # RPC port of the worker. 0 selects a free port, or 7078 in a secure cluster. Sets SPARK_WORKER_PORT.
 spark_worker_webui_port: 8081 # Port of the worker's web UI. Sets SPARK_WORKER_WEBUI_PORT and spark.worker.ui.port.
+spark_rest_enabled: "{{ spark_daemons == 'sparkd' }}" # Accept REST submissions on spark_rest_port.
 spark_rest_port: 6066 # Port of the REST submission API, if it is enabled. Sets spark.master.rest.port.
 spark_shuffle_port: 7337 # Port of the external shuffle service, if it is enabled.
 spark_history_port: 18080 # Port of the history server's web UI.

@@ -418,6 +418,12 @@ argument_specs:
         description: Port of the worker's web UI. Sets SPARK_WORKER_WEBUI_PORT and spark.worker.ui.port.
         type: int
         default: 8081
+      spark_rest_enabled:
+        description: >-
+          Accept REST submissions on spark_rest_port. Apache's daemons also need spark_rest_filters. sparkd generates its own key. Sets
+          spark.master.rest.enabled.
+        type: bool
+        default: !unsafe "{{ spark_daemons == 'sparkd' }}"
       spark_rest_port:
         description: Port of the REST submission API, if it is enabled. Sets spark.master.rest.port.
         type: int

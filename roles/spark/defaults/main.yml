@@ -12,7 +12,6 @@ spark_worker_cores: 0 # Number of cores that a worker offers. 0 offers all cores
 spark_worker_memory: "" # Memory that a worker offers, such as 2g.
 spark_daemon_memory: 1g # Heap size of Apache's Master and Worker (SPARK_DAEMON_MEMORY). It does not apply to sparkd or to executors.
 spark_recovery_timeout_s: "{{ 10 if spark_daemons == 'apache' else cluster_option.spark_worker_timeout_s }}" # Recovery timeout in seconds.
-spark_rest_enabled: "{{ spark_daemons == 'sparkd' }}" # Accept REST submissions on spark_rest_port.
 spark_rest_filters: {} # Servlet filters that authenticate REST submissions, as a mapping from class name to parameters.
 spark_daemon_properties: {} # Additional Java properties for masters and workers (SPARK_DAEMON_JAVA_OPTS).
 spark_defaults: {} # Properties for applications (spark-defaults.conf).

@@ -69,12 +69,6 @@ argument_specs:
           spark_worker_timeout_s. Sets spark.deploy.recoveryTimeout.
         type: int
         default: !unsafe "{{ 10 if spark_daemons == 'apache' else cluster_option.spark_worker_timeout_s }}"
-      spark_rest_enabled:
-        description: >-
-          Accept REST submissions on spark_rest_port. Apache's daemons also need spark_rest_filters. sparkd generates its own key. Sets
-          spark.master.rest.enabled.
-        type: bool
-        default: !unsafe "{{ spark_daemons == 'sparkd' }}"
       spark_rest_filters:
         description: >-
           Servlet filters that authenticate REST submissions, as a mapping from class name to parameters. sparkd supports

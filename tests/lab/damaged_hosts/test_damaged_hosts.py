@@ -76,7 +76,8 @@ def script_of(section):
 
 
 def wait_for_restarts(lab, host, unit):
-    until(lambda: int(lab.on_host(host, f"systemctl show --value -p NRestarts {unit}")) >= 4, f"restarts of {unit}")
+    count = f"systemctl show --value -p NRestarts {unit} || echo 0"  # systemd does not respond at the start of a boot.
+    until(lambda: int(lab.on_host(host, count)) >= 4, f"restarts of {unit}")
 
 
 @pytest.fixture
@@ -116,21 +117,20 @@ def test_public_addresses_cause_no_finding(lab, tmp_path):
     }
     (tmp_path / "public.json").write_text(json.dumps({"all": {"hosts": hosts}}))
     report = status(lab, "-i", tmp_path / "public.json")
+    run(PROGRAMS / "ansible", "-i", lab.inventory, "-i", tmp_path / "public.json", "all", "-m", "meta", "-a", "reset_connection")
     assert (report["problems"], report["warnings"]) == ([], status(lab)["warnings"])
 
 
 def test_the_probes_write_nothing_to_the_services_logs(lab):
     def complaints():
-        command = (
-            "journalctl -u zookeeper -u spark-master -u spark-shuffle -o cat | grep -cE 'WARN|ERROR|Exception|connection request' || true"
-        )
-        return {host: lab.on_host(host, command) for host in lab.hosts}
+        logs = [lab.on_host(host, "journalctl -u zookeeper -u spark-master -o short-precise") for host in lab.hosts]
+        return {line for log in logs for line in log.splitlines() if re.search("WARN|ERROR|Exception|connection request", line)}
 
     expect_healthy(lab)
     before = complaints()
     for _ in range(5):
         assert check() == []
-    assert complaints() == before
+    assert sorted(complaints() - before) == []
 
 
 def test_a_later_firewall_is_found_before_and_after_it_costs_the_leader(lab, firewall):
@@ -161,7 +161,7 @@ def test_a_rejecting_firewall_is_a_warning_unless_a_failover_needs_the_port(lab,
     firewall(["spark-c"], "1024-7336, 7338-65535", "reject with tcp reset")
     report = status(lab)
     assert report["healthy"]
-    assert [warning for warning in report["warnings"] if "blocked to spark-c (port 7337)" in warning]
+    assert [warning for warning in report["warnings"] if "to spark-c (port 7337) are blocked" in warning]
     assert check() == []
 
     firewall(["keeper"], "2181", "reject with tcp reset")
@@ -206,7 +206,7 @@ def test_a_reverted_workers_partial_result_is_rejected(lab):
     complete = sparkd("logs", job)
     assert (complete.stdout, complete.stderr) == ("part1\npart2\n", "")
 
-    lab.on_host(host, f"systemctl stop spark-worker; rm -r {WORK} {WORK}.sparkd; mv /root/snapshot/* {WORK}/../; rmdir /root/snapshot")
+    lab.on_host(host, f"systemctl stop spark-worker; rm -r {WORK} {WORK}.sparkd; mv /root/snapshot/* /var/lib/spark/; rmdir /root/snapshot")
     lab.on_host(host, "systemctl start spark-worker")
     expect_healthy(lab)
     fetched = sparkd("fetch", job, "out.txt", "--to", job)

@@ -80,7 +80,7 @@ def test_a_refusal_passes_where_nothing_listens_and_only_a_failovers_port_is_a_p
 
 def test_the_message_names_the_hosts_and_the_fix_has_preflights_rules(run):
     blockage = run.blockage({"h0": {"10.0.0.1:2888": "timed out", "10.0.0.1:3888": "timed out"}})
-    assert blockage.message.endswith("blocked from h0 to h1 (ports 2888 and 3888)")
+    assert blockage.message == "new TCP connections from h0 to h1 (ports 2888 and 3888) are blocked, and a failover needs them"
     assert (blockage.host, blockage.affects_zookeeper) == ("h1", True)
     assert "ufw prepend allow" in blockage.fix
 

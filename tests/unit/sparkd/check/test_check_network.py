@@ -57,6 +57,10 @@ def test_a_server_that_does_not_serve_is_not_a_blocked_port(error, advice):
     assert (problem.code, advice in problem.fix) == ("zookeeper_down", True)
 
 
+def test_a_server_that_has_just_stopped_is_not_a_blocked_port():
+    assert found(master("a", "ALIVE", replace(REACHED, error=REFUSED), Connection("zookeeper_election", "z", 3888, REFUSED))) == []
+
+
 def test_a_blocked_election_port_comes_first_and_explains_the_lost_quorum():
     blocked = Connection("zookeeper_election", "z", 3888, TIMED_OUT)
     assert found(master("a", "STANDBY", REACHED, blocked, serving=0)) == ["port_blocked z", "no_leader"]
