@@ -70,6 +70,8 @@
     - name: Validate the secrets and the users
       ansible.builtin.import_role: {name: sparkd, tasks_from: select_secrets, rolespec_validate: false}
       when: spark_daemons == 'sparkd'
+    - name: Validate the catalog's settings
+      ansible.builtin.import_role: {name: spark, tasks_from: catalog_unchanged, rolespec_validate: false}
     - name: Stop the cluster
       ansible.builtin.import_role: {name: spark_master, tasks_from: switch_security, rolespec_validate: false}
 

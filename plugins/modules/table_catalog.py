@@ -21,11 +21,12 @@ description:
   - The step V(login) tests the login, unless the settings are those of the host's record. It needs only Spark's jars.
   - The step V(prepare) creates the schema with the deployed configuration, and lists the warehouse's tables that the catalog lacks.
   - The step V(record) stores a digest of the settings, so that later runs do not need the database.
+  - The step V(require_unchanged) fails on a deployed host unless the settings are those of its record.
 options:
   step:
     description: The step to run.
     type: str
-    choices: [login, prepare, record]
+    choices: [login, prepare, record, require_unchanged]
     required: true
   url:
     description: The value of C(spark_catalog_url).
@@ -142,11 +143,21 @@ def record(module: AnsibleModule) -> dict[str, Any]:
     return {}
 
 
+def require_unchanged(module: AnsibleModule) -> dict[str, Any]:
+    """Fail before a run stops the cluster. The login test comes later in that run, and its failure would leave the cluster stopped."""
+    if Path(module.params["conf_dir"], "spark-defaults.conf").exists() and not _is_recorded(module.params):
+        raise steps.CatalogError(
+            "This run changes the catalog's settings, and also stops the cluster to change its security settings. Nothing was stopped. "
+            "First run site.yml with the new catalog and the deployed security settings, such as cluster_secure. Then change those."
+        )
+    return {}
+
+
 def main() -> None:
     """Run the module."""
     module = AnsibleModule(
         argument_spec={
-            "step": {"type": "str", "choices": ["login", "prepare", "record"], "required": True},
+            "step": {"type": "str", "choices": ["login", "prepare", "record", "require_unchanged"], "required": True},
             "url": {"type": "str", "required": True},
             "password": {"type": "str", "default": "", "no_log": True},
             "warehouse": {"type": "str", "required": True},
@@ -158,7 +169,7 @@ def main() -> None:
             "repeat": {"type": "bool", "default": False},
         }
     )
-    step = {"login": login, "prepare": prepare, "record": record}[module.params["step"]]
+    step = {"login": login, "prepare": prepare, "record": record, "require_unchanged": require_unchanged}[module.params["step"]]
     try:
         result = step(module)
     except (steps.CatalogError, OSError, ValueError) as error:

@@ -27,8 +27,7 @@ USER_KEY = "spark.hadoop.javax.jdo.option.ConnectionUserName"
 PASSWORD_KEY = "spark.hadoop.javax.jdo.option.ConnectionPassword"  # noqa: S105 - This is a name.
 
 _URL = re.compile(r"(?:jdbc:)?postgres(?:ql)?://(?:(?P<login>[^/?]*)@)?(?P<servers>[^/?@]*)/(?P<database>[^/?@\s]+)(?:\?(?P<query>\S*))?")
-#: Matches a password in a login or an option. In HOST:PORT/DATABASE?user=NAME@DOMAIN, the text before the @ is not a login.
-_PASSWORD = re.compile(r"(?i)://[^/@:\[]*:(?!\d+[/,][^?@]*\?).*@|password\s*=")
+_PASSWORD_OPTION = re.compile(r"(?i)password\s*=")
 _SERVER = re.compile(r"(?:[\w.-]+|\[[0-9A-Fa-f:.]+\])(?::(?P<port>\d{1,5}))?", re.ASCII)
 _MAX_PORT = 65535
 
@@ -53,9 +52,11 @@ def url_of(variables: Variables) -> str:
 
 def parse_url(url: str) -> Database:
     """Parse a URL in the format of psql or of JDBC. Raises ValueError."""
-    if _PASSWORD.search(url):
-        raise PasswordInUrlError("The URL contains a password, which would appear in logs.")
     match = _URL.fullmatch(url)
+    # In a text that is not a valid URL, any colon before an @ can start a password.
+    login = (match["login"] or "") if match else re.sub(r"^[\w:]+:/+", "", url.rpartition("@")[0])
+    if ":" in login or _PASSWORD_OPTION.search(url):
+        raise PasswordInUrlError("The URL contains a password, which would appear in logs.")
     if match is None:
         raise ValueError("This is not the URL of a PostgreSQL database.")
     servers = match["servers"].split(",")

@@ -12,6 +12,8 @@ from urllib.parse import unquote
 _NAME = re.compile(r"[a-z0-9_]+")
 #: Maps the suffix of a data file to its format. A compression suffix can precede or follow it.
 _FORMATS = {"parquet": "parquet", "orc": "orc", "avro": "avro", "json": "json", "csv": "csv", "txt": "text"}
+#: These formats also store Parquet files, whose outdated versions only their logs exclude.
+_LOG_DIRECTORIES = {"_delta_log": "delta", ".hoodie": "hudi"}
 #: Spark cannot infer the columns of these formats reliably.
 _TEXT_FORMATS = ("json", "csv")
 _UNKNOWN_FORMAT = "FORMAT"
@@ -102,8 +104,9 @@ def _register(storage: Storage, table: str, path: str) -> list[str]:
 
 def _table_layout(storage: Storage, path: str) -> Layout | None:
     """Return a table's layout, or None for a directory that has no data or that belongs to Iceberg's own catalog."""
-    if storage.is_directory(f"{path}/_delta_log"):
-        return Layout("delta")
+    for directory, table_format in _LOG_DIRECTORIES.items():
+        if storage.is_directory(f"{path}/{directory}"):
+            return Layout(table_format)
     if storage.is_directory(f"{path}/metadata"):
         return None
     return _file_layout(storage, path, depth=0)

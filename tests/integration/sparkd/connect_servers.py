@@ -60,7 +60,7 @@ def render(template: str, **variables: Any) -> str:
     engine.filters["quote"] = lambda value: shlex.quote(str(value))
     engine.filters["to_json"] = json.dumps
     engine.filters["urlsplit"] = split_url
-    return engine.get_template(template).render(cluster_name="test", **variables)
+    return engine.get_template(template).render(cluster_name="test", cluster_packages_dir="/opt/spark-ha/packages", **variables)
 
 
 class Processes(contextlib.ExitStack):

@@ -37,6 +37,9 @@ def test_the_formats_of_psql_and_jdbc_are_accepted(url, jdbc_url, user):
         "postgresql://spark:1/canary@db/metastore",
         "postgresql://spark:can?ary@db/metastore",
         "jdbc:postgresql://db/metastore?user=spark&password=canary",
+        "postgresql://me@tenant:canary@db/metastore",
+        "postgresql:/spark:canary@db/metastore",
+        "spark:canary@db/metastore",
         "host=db password=canary",
     ],
 )

@@ -52,6 +52,11 @@ def test_a_directory_that_is_registered_or_is_no_table_is_omitted(tmp_path, file
     assert statements(tmp_path, [file], registered=["shop.known"]) == []
 
 
+def test_a_hudi_table_is_not_read_as_parquet(tmp_path):
+    (statement,) = statements(tmp_path, ["trips/.hoodie/hoodie.properties", "trips/0.parquet"])
+    assert " USING hudi " in statement
+
+
 def test_a_missing_warehouse_has_no_tables(tmp_path):
     assert statements(tmp_path / "missing", []) == []
 
