@@ -129,14 +129,7 @@ MASTER = Service(
     ports=(
         Port("spark_master_port", "the master", "workers and applications", status_key="master", sources="spark", failover=True),
         Port("spark_master_webui_port", "the master's web UI", "browsers, health checks and Prometheus", sources="spark"),
-        Port(
-            "spark_rest_port",
-            "the REST server",
-            "REST clients with a token",
-            enabled_by="spark_rest_enabled",
-            sources="spark",
-            failover=True,
-        ),
+        Port("spark_rest_port", "the REST server", "REST clients with a token", enabled_by="spark_rest_enabled", sources="spark"),
     ),
     health=lambda get: _check("master", "spark_master_webui_port")(get) | {"latchkeeper": get("cluster_latchkeeper_command")},
     stop_order=50,

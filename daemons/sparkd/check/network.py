@@ -34,10 +34,12 @@ def blocked_connections(masters: Sequence[MasterReport]) -> list[tuple[str, Conn
 def check_ports(masters: Sequence[MasterReport]) -> Iterator[Problem]:
     """Yield one problem for all blocked connections."""
     blocked = blocked_connections(masters)
-    ports: dict[tuple[str, str, str], list[str]] = {}
+    ports: dict[tuple[str, str, str], set[int]] = {}
     for source, connection in blocked:
-        ports.setdefault((source, connection.host, connection.error), []).append(str(connection.port))
-    pairs = [f"{source} -> {host}: {', '.join(numbers)} ({error})" for (source, host, error), numbers in sorted(ports.items())]
+        ports.setdefault((source, connection.host, connection.error), set()).add(connection.port)
+    pairs = []
+    for (source, host, error), numbers in sorted(ports.items()):
+        pairs.append(f"{source} -> {host}: {', '.join(map(str, sorted(numbers)))} ({error})")
     destinations = {connection.host for _, connection in blocked}
     if pairs:
         host = destinations.pop() if len(destinations) == 1 else ""

@@ -162,8 +162,7 @@ def locate(cluster: Cluster, owner: str, query: Mapping[str, str]) -> Source:
 def _worker(cluster: Cluster, worker_id: str, host: str = "") -> Worker | None:
     """Return the worker that has a process's files.
 
-    After `sparkd reset-worker`, the host's worker has a new id but the same work directory. An executor's record has no host, but the
-    default pattern of a worker's id includes the host.
+    After `sparkd reset-worker`, the host's worker has a new id but the same work directory.
     """
     recorded = cluster.workers.get(worker_id)
     if not worker_id or (recorded and recorded.connected):
@@ -173,12 +172,18 @@ def _worker(cluster: Cluster, worker_id: str, host: str = "") -> Worker | None:
         if recorded:
             is_same_place = (worker.info.host, worker.info.web_ui) == (recorded.info.host, recorded.info.web_ui)
         else:
-            is_same_place = worker.info.host == host or f"-{worker.info.host}-" in worker_id
+            is_same_place = worker.info.host == (host or _host_in_id(worker_id))
         if is_same_place and worker.connected and worker.journals:
             successors.append(worker)
     # Of several workers on one host, prefer the worker with the old worker's port.
     successors.sort(key=lambda worker: not worker_id.endswith(f"-{worker.info.port}"))
     return successors[0] if successors else recorded
+
+
+def _host_in_id(worker_id: str) -> str:
+    """Return the host in an id of the default pattern, or an empty string. An executor's record has no other trace of its host."""
+    match = re.fullmatch(r"worker-\d{14}-(.+)-\d+", worker_id)
+    return match[1] if match else ""
 
 
 def _driver_source(cluster: Cluster, driver: Driver, attempt: int | None) -> Source:

@@ -43,6 +43,8 @@ def status_request(groups: Collection[str], get: catalogue.Get) -> dict[str, Any
     groups = [group for group in groups if group != "zookeeper" or not get("zookeeper_external")]
     needs = _without_ssh(groups, get)
     failover_ports = [str(number) for number, port, _ in catalogue.listeners(groups, get) if port.failover]
+    if "masters" in needs["kinds"] and get("spark_daemons") == "sparkd":
+        failover_ports.append(str(get("spark_rest_port")))  # sparkd's masters and workers download the jobs' files from this port.
     if "workers" in needs["kinds"]:
         # A new leader connects to the drivers, and to Apache's workers.
         failover_ports.append(_application_ports(get)[0])

@@ -16,8 +16,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model i
 
 #: The result of the module cluster_probe for each reachable host.
 Probes = Mapping[str, Mapping[str, Any]]
-#: The kinds of hosts that connect to ZooKeeper's ports.
-_ZOOKEEPER_SOURCES = ("control", "zookeeper")
+#: Maps the sources of each ZooKeeper port to the kinds of hosts that use the port in a failover. Masters and workers use the other ports.
+_FAILOVER_SOURCES = {"control": ("masters",), "zookeeper": ("zookeeper",)}
 _WILDCARDS = ("0.0.0.0", "::")  # noqa: S104 - Nothing binds to these addresses here.
 
 
@@ -74,13 +74,15 @@ def blockage(probes: Probes, nodes: Nodes, blocked: Mapping[Link, str], firewall
         host=next(iter(destinations)) if len(destinations) == 1 else "",
         breaks_failover=bool(needed),
         sources=frozenset(link.source for link in needed),
-        affects_zookeeper=any(nodes[link.destination].ports[link.ports] in _ZOOKEEPER_SOURCES for link in needed),
+        affects_zookeeper=any(nodes[link.destination].ports[link.ports] in _FAILOVER_SOURCES for link in needed),
     )
 
 
 def _failover_needs(probes: Probes, nodes: Nodes, link: Link) -> bool:
-    takes_part = not {"control", "workers"}.isdisjoint(nodes[link.source].kinds)
-    return takes_part and link.ports in probes[link.destination]["connections"]["failover_ports"]
+    if link.ports not in probes[link.destination]["connections"]["failover_ports"]:
+        return False
+    users = _FAILOVER_SOURCES.get(nodes[link.destination].ports[link.ports], ("masters", "workers"))
+    return any(kind in nodes[link.source].kinds for kind in users)
 
 
 def _summarize(links: Collection[Link]) -> str:

@@ -11,6 +11,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret
 
 MAX_LINES = 15
 MAX_LINE_LENGTH = 300
+#: An error that is older than this at a process's exit is not considered its cause.
+FINAL_ERROR_S = 10
 MASK = "***"
 #: A secret with fewer characters than this is masked only as a complete word, because it could also occur inside ordinary words.
 SHORT_SECRET = 6
@@ -58,24 +60,30 @@ def messages(journal: str, start: Start) -> Iterator[str]:
 
 
 def error_lines(journal: str) -> list[str]:
-    """Return the first error of the latest start that has failed, and the exception that follows that error.
+    """Return the error with which the latest failed start ended, and that error's exception and root cause.
 
     The current start may not have failed yet. A process that was killed logs no error, so systemd's report is returned instead.
     """
-    starts: dict[str | None, list[str]] = {}
+    starts: dict[str | None, list[_Entry]] = {}
     for entry in _entries(journal):
-        starts.setdefault(entry.invocation, []).extend(entry.message.splitlines())
-    for lines in reversed(starts.values()):
-        exits = [line for line in lines if _EXIT.search(line)]
-        if not exits:
-            continue
-        for index, line in enumerate(lines):
-            if match := _ERROR.search(line):
-                exceptions = [following for following in lines[index + 1 : index + 2] if _EXCEPTION.match(following)]
-                return [line[match.start() :], *exceptions]
-        # Python prints an uncaught exception last, and a shell prints its error last.
-        return lines[: lines.index(exits[0]) + 1][-2:]
+        starts.setdefault(entry.invocation, []).append(entry)
+    for entries in reversed(starts.values()):
+        for index, entry in enumerate(entries):
+            if _EXIT.search(entry.message):
+                recent = [earlier.message for earlier in entries[: index + 1] if entry.time_s - earlier.time_s <= FINAL_ERROR_S]
+                return _final_error("\n".join(recent).splitlines())
     return []
+
+
+def _final_error(lines: list[str]) -> list[str]:
+    for index, line in enumerate(lines):
+        if match := _ERROR.search(line):
+            exceptions = [following for following in lines[index + 1 : index + 2] if _EXCEPTION.match(following)]
+            causes = [following for following in lines[index:] if following.startswith("Caused by: ")]
+            is_repeated = causes and causes[-1].removeprefix("Caused by: ") in exceptions
+            return [line[match.start() :], *exceptions, *([] if is_repeated else causes[-1:])]
+    # Python prints an uncaught exception last, and a shell prints its error last.
+    return lines[-2:]
 
 
 def _entries(journal: str) -> Iterator[_Entry]:

@@ -42,7 +42,7 @@ class Run:
 
 @pytest.fixture
 def run():
-    return Run(CONTROL, CONTROL, ["spark_workers"], ["spark_workers"], ["spark_clients"])
+    return Run(CONTROL, CONTROL, ["spark_workers"], ["spark_workers"], ["spark_clients"], ["zookeeper"])
 
 
 def test_the_number_of_connections_grows_linearly():
@@ -69,6 +69,9 @@ def test_an_unreachable_host_is_not_tested(run):
         ("h0", "10.0.0.1:2888", "timed out", True),
         ("h0", "10.0.0.1:3888", "refused", True),
         ("h2", "10.0.0.1:7077", "timed out", True),
+        ("h2", "10.0.0.1:6066", "timed out", True),
+        ("h0", "10.0.0.5:2181", "timed out", True),
+        ("h5", "10.0.0.0:2181", "timed out", False),
         ("h4", "10.0.0.1:7077", "timed out", False),
         ("h2", "10.0.0.3:7337", "timed out", False),
     ],

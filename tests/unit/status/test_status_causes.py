@@ -158,3 +158,10 @@ def test_the_error_comes_from_the_latest_start_that_failed(lines, expected):
     starts = {"older": ["ERROR another cause", EXIT], "failed": lines, "current": ["INFO starting"]}
     entries = [{"__REALTIME_TIMESTAMP": "1", "INVOCATION_ID": start, "MESSAGE": line} for start in starts for line in starts[start]]
     assert error_lines("\n".join(map(json.dumps, entries))) == expected
+
+
+def test_the_error_is_the_last_before_the_exit_and_has_its_root_cause():
+    final = ["ERROR Unable to load database", "java.io.IOException: failed", "Caused by: java.nio.file.AccessDeniedException: log.1"]
+    lines = [(0, "ERROR an earlier problem"), *((60, line) for line in (*final, EXIT))]
+    entries = [{"__REALTIME_TIMESTAMP": str(time_s * 10**6), "INVOCATION_ID": "a", "MESSAGE": line} for time_s, line in lines]
+    assert error_lines("\n".join(map(json.dumps, entries))) == final
