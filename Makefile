@@ -23,7 +23,7 @@ unexport PYTHONDONTWRITEBYTECODE
 # A line that starts with "##@" is a heading in the list, and "##" after a target is its description.
 .PHONY: help
 help:
-	@echo "Commands of spark-ha. docs/development.md describes the tests and their variables."
+	@echo "Commands of spark-ha. docs/development.md describes their variables, and docs/contributing/testing.md the tests."
 	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 ##@ Lab

@@ -1,4 +1,4 @@
-"""The fixture `lab`, and the order of a scenario's tests. See "Lab scenarios" in docs/development.md."""
+"""The fixture `lab`, and the order of a scenario's tests. See "Lab scenarios" in docs/contributing/testing.md."""
 
 import contextlib
 import fcntl

@@ -1,4 +1,4 @@
-"""The class behind the fixture `lab`, and helpers for the scenarios. See "Lab scenarios" in docs/development.md."""
+"""The class behind the fixture `lab`, and helpers for the scenarios. See "Lab scenarios" in docs/contributing/testing.md."""
 
 import json
 import os
