@@ -8,7 +8,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.rec
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem
 
 VARIABLE = "preflight_allow_downgrade"
-MANUAL = "docs/upgrade-notes.md#go-back-to-the-previous-release"
+MANUAL = "docs/upgrades.md#go-back-to-the-previous-release"
 
 
 def evaluate(deployed: Mapping[str, HostDeployment], release: str, allows_downgrade: bool) -> Iterator[Problem]:

@@ -138,7 +138,7 @@ def test_the_cluster_adopts_the_settings_in_the_changelog(lab, workload):
 
 @pytest.mark.lab_first
 def test_work_continues_while_the_cluster_goes_back_one_release(lab, workload, previous):
-    """Follow "Go back to the previous release" in docs/upgrade-notes.md."""
+    """Follow "Go back to the previous release" in docs/upgrades.md."""
     # The previous release must also read and adopt a job that the new daemons have stored and started.
     job = lab.submit("--", "sh", "-c", "until test -e /srv/shared/jobs/went-back; do sleep 1; done")
     until(lambda: workload.state(job) == "RUNNING", "the job to start")

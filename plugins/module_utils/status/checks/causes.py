@@ -29,7 +29,7 @@ _PROCEDURES = (
     (r"No space left", "free disk space on that host"),
     (r"Unable to load database", 'follow "One ZooKeeper server has damaged data" in docs/reference/recovery.md'),
     (r"state\.json is damaged", 'follow "A worker\'s state file is damaged" in docs/reference/recovery.md'),
-    (r"(?i)cannot assign requested address|an address of this host", 'follow "After an unplanned change" in docs/upgrades.md'),
+    (r"(?i)cannot assign requested address|an address of this host", 'follow "After an unplanned change" in docs/hosts.md'),
 )
 
 
