@@ -4,7 +4,7 @@ requires_ansible: ">=2.19.0,<2.23.0"
 # The former names of module_utils. Modules use plugin_routing, and plugins on the controller use import_redirection.
 plugin_routing:
   module_utils:
-    artifacts: {redirect: spark_ha.standalone.install.artifacts}
+    artifacts: {redirect: spark_ha.standalone.install.downloads.artifacts}
     backup_file: {redirect: spark_ha.standalone.backup.file}
     daemon_process: {redirect: spark_ha.standalone.services.daemon_process}
     drain_rules: {redirect: spark_ha.standalone.services.drain_rules}
@@ -28,18 +28,50 @@ plugin_routing:
     preflight_settings: {redirect: spark_ha.standalone.preflight.settings}
     preflight_sources: {redirect: spark_ha.standalone.preflight.sources}
     preflight_values: {redirect: spark_ha.standalone.preflight.values}
-    property_text: {redirect: spark_ha.standalone.install.property_text}
+    property_text: {redirect: spark_ha.standalone.install.settings.property_text}
     service_rules: {redirect: spark_ha.standalone.services.unit_rules}
-    spark_layout: {redirect: spark_ha.standalone.install.spark_layout}
+    spark_layout: {redirect: spark_ha.standalone.install.downloads.spark_layout}
     sparkd.class_archive: {redirect: spark_ha.standalone.sparkd.shared.class_archive}
     sparkd.secret_keys: {redirect: spark_ha.standalone.sparkd.shared.secret_keys}
-    sparkd_tree: {redirect: spark_ha.standalone.install.sparkd_tree}
+    sparkd_tree: {redirect: spark_ha.standalone.install.downloads.sparkd_tree}
     ssh_files: {redirect: spark_ha.standalone.topology.ssh_files}
     status_rules: {redirect: spark_ha.standalone.status.rules}
     status_text: {redirect: spark_ha.standalone.status.text}
+    install.artifacts: {redirect: spark_ha.standalone.install.downloads.artifacts}
+    install.bundle_writer: {redirect: spark_ha.standalone.install.downloads.bundle_writer}
+    install.host_state: {redirect: spark_ha.standalone.install.software.host_state}
+    install.java: {redirect: spark_ha.standalone.install.software.java}
+    install.java_text: {redirect: spark_ha.standalone.install.settings.java_text}
+    install.job_accounts: {redirect: spark_ha.standalone.install.access.job_accounts}
+    install.key_values: {redirect: spark_ha.standalone.install.settings.key_values}
+    install.platforms: {redirect: spark_ha.standalone.install.software.platforms}
+    install.property_text: {redirect: spark_ha.standalone.install.settings.property_text}
+    install.python_lock: {redirect: spark_ha.standalone.install.downloads.python_lock}
+    install.python_packages: {redirect: spark_ha.standalone.install.software.python_packages}
+    install.queues: {redirect: spark_ha.standalone.install.settings.queues}
+    install.runtimes: {redirect: spark_ha.standalone.install.software.runtimes}
+    install.scala: {redirect: spark_ha.standalone.install.software.scala}
+    install.secret_keys: {redirect: spark_ha.standalone.install.settings.secret_keys}
+    install.secure_accounts: {redirect: spark_ha.standalone.install.access.secure_accounts}
+    install.spark_config: {redirect: spark_ha.standalone.install.settings.spark_config}
+    install.spark_layout: {redirect: spark_ha.standalone.install.downloads.spark_layout}
+    install.spark_secrets: {redirect: spark_ha.standalone.install.settings.spark_secrets}
+    install.spark_security: {redirect: spark_ha.standalone.install.settings.spark_security}
+    install.sparkd_tree: {redirect: spark_ha.standalone.install.downloads.sparkd_tree}
+    install.survey: {redirect: spark_ha.standalone.install.software.survey}
+    install.tools_layout: {redirect: spark_ha.standalone.install.downloads.tools_layout}
+    install.user_changes: {redirect: spark_ha.standalone.install.access.user_changes}
+    install.user_files: {redirect: spark_ha.standalone.install.access.user_files}
+    install.user_registry: {redirect: spark_ha.standalone.install.access.user_registry}
+    install.web_logins: {redirect: spark_ha.standalone.install.access.web_logins}
+    install.wheels: {redirect: spark_ha.standalone.install.downloads.wheels}
+    preflight.foreign_probe: {redirect: spark_ha.standalone.preflight.probes.foreign_probe}
+    preflight.launcher_probe: {redirect: spark_ha.standalone.preflight.probes.launcher_probe}
+    preflight.paths_probe: {redirect: spark_ha.standalone.preflight.probes.paths_probe}
+    preflight.security_probe: {redirect: spark_ha.standalone.preflight.probes.security_probe}
     install.system_directories: {redirect: spark_ha.standalone.system_directories}
     text_table: {redirect: spark_ha.standalone.status.text_table}
-    tools_layout: {redirect: spark_ha.standalone.install.tools_layout}
+    tools_layout: {redirect: spark_ha.standalone.install.downloads.tools_layout}
     version_users: {redirect: spark_ha.standalone.install.version_users}
     zookeeper_rules: {redirect: spark_ha.standalone.services.zookeeper_rules}
     drills.bounds: {redirect: spark_ha.standalone.drills.thresholds}
@@ -186,7 +218,7 @@ import_redirection:
   ansible_collections.spark_ha.standalone.plugins.module_utils.drills.words:
     redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.formatting
   ansible_collections.spark_ha.standalone.plugins.module_utils.artifacts:
-    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts
   ansible_collections.spark_ha.standalone.plugins.module_utils.backup_file:
     redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.backup.file
   ansible_collections.spark_ha.standalone.plugins.module_utils.daemon_process:
@@ -228,25 +260,89 @@ import_redirection:
   ansible_collections.spark_ha.standalone.plugins.module_utils.preflight_values:
     redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.values
   ansible_collections.spark_ha.standalone.plugins.module_utils.property_text:
-    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text
   ansible_collections.spark_ha.standalone.plugins.module_utils.service_rules:
     redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules
   ansible_collections.spark_ha.standalone.plugins.module_utils.spark_layout:
-    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_layout
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.spark_layout
   ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd_tree:
-    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree
   ansible_collections.spark_ha.standalone.plugins.module_utils.ssh_files:
     redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files
   ansible_collections.spark_ha.standalone.plugins.module_utils.status_rules:
     redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules
   ansible_collections.spark_ha.standalone.plugins.module_utils.status_text:
     redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.status.text
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.bundle_writer:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.bundle_writer
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.host_state:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.host_state
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.java:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.java
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.job_accounts:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.job_accounts
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.platforms:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.platforms
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_lock:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.python_lock
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_packages:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.queues:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.queues
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.runtimes:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.runtimes
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.scala:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.scala
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.secure_accounts:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secure_accounts
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_config:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_layout:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.spark_layout
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_secrets:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_secrets
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_security:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_security
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.tools_layout:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.tools_layout
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.user_changes:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.user_changes
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.user_files:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.user_files
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.user_registry:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.user_registry
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.web_logins:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.web_logins
+  ansible_collections.spark_ha.standalone.plugins.module_utils.install.wheels:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.wheels
+  ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.foreign_probe:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.foreign_probe
+  ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.launcher_probe:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.launcher_probe
+  ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.paths_probe:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.paths_probe
+  ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.security_probe:
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.security_probe
   ansible_collections.spark_ha.standalone.plugins.module_utils.install.system_directories:
     redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.system_directories
   ansible_collections.spark_ha.standalone.plugins.module_utils.text_table:
     redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.status.text_table
   ansible_collections.spark_ha.standalone.plugins.module_utils.tools_layout:
-    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.tools_layout
+    redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.tools_layout
   ansible_collections.spark_ha.standalone.plugins.module_utils.version_users:
     redirect: ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users
   ansible_collections.spark_ha.standalone.plugins.module_utils.zookeeper_rules:

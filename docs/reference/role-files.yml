@@ -28,14 +28,14 @@ spark:
     task: configure.yml
     from:
       - templates/spark-env.sh.j2
-      - plugins/module_utils/install/spark_config.py:daemon_properties
-      - plugins/module_utils/install/spark_config.py:environment_sections
+      - plugins/module_utils/install/settings/spark_config.py:daemon_properties
+      - plugins/module_utils/install/settings/spark_config.py:environment_sections
   - paths: [/etc/spark/spark-env-secrets.sh, /etc/spark/daemon-secrets.opts]
     task: configure.yml
     from: [plugins/module_utils/install/spark_files.py:_daemon_files]
   - paths: [/etc/spark/spark-defaults.conf]
     task: configure.yml
-    from: [templates/spark-defaults.conf.j2, plugins/module_utils/install/spark_config.py:application_defaults]
+    from: [templates/spark-defaults.conf.j2, plugins/module_utils/install/settings/spark_config.py:application_defaults]
   - paths: [/etc/spark/portable-defaults.conf]
     task: configure.yml
     from: [templates/portable-defaults.conf.j2, daemons/sparkd/config/portability.py:portable]
@@ -44,7 +44,7 @@ spark:
     from: [plugins/module_utils/preflight/auto_size.py:compute]
   - paths: [/etc/spark/.cluster-defaults.json]
     task: configure.yml
-    from: [plugins/module_utils/install/recommended.py:record]
+    from: [plugins/module_utils/install/settings/recommended.py:record]
   - paths: [/etc/spark/java-opts]
     note: "Options for all of Spark's JVMs."
     task: configure.yml
@@ -64,16 +64,16 @@ spark:
     from: [plugins/module_utils/install/spark_files.py:_operator_token]
   - paths: [/etc/spark/users/, /var/lib/spark-users/]
     task: configure.yml
-    from: [plugins/module_utils/install/user_files.py:arguments, plugins/modules/spark_users.py]
+    from: [plugins/module_utils/install/access/user_files.py:arguments, plugins/modules/spark_users.py]
   - paths: [/etc/spark/.DAEMON-defaults]
     task: configure.yml
-    from: [plugins/module_utils/install/daemon_defaults.py:digest_files]
+    from: [plugins/module_utils/install/settings/daemon_defaults.py:digest_files]
   - paths: [/etc/spark/connectors.lock]
     task: configure.yml
-    from: [plugins/module_utils/install/connectors.py:lock_text]
+    from: [plugins/module_utils/install/settings/connectors.py:lock_text]
   - paths: [/etc/profile.d/spark-ha.sh]
     task: configure.yml
-    from: [templates/profile.sh.j2, plugins/module_utils/install/spark_config.py:login_environment]
+    from: [templates/profile.sh.j2, plugins/module_utils/install/settings/spark_config.py:login_environment]
   - paths: [/etc/sudoers.d/spark-ha]
     task: configure.yml
     from: [templates/sudoers.j2]
@@ -85,7 +85,7 @@ spark:
     from: [plugins/module_utils/install/spark_files.py:_application_files]
   - paths: [/opt/spark/spark-VERSION/]
     task: main.yml
-    from: [plugins/module_utils/install/spark_layout.py:repack]
+    from: [plugins/module_utils/install/downloads/spark_layout.py:repack]
   - paths: [/opt/spark/current]
     task: configure.yml
     from: [plugins/module_utils/install/spark_files.py:spark_files]
@@ -110,7 +110,7 @@ spark:
     from: [plugins/modules/table_catalog.py]
   - paths: [/var/lib/spark-ha/submit-users]
     task: main.yml
-    from: [plugins/module_utils/install/secure_accounts.py]
+    from: [plugins/module_utils/install/access/secure_accounts.py]
   - paths: [/opt/spark-ha/disks.json, /opt/spark-ha/prepare-disks.py]
     task: configure.yml
     from: [plugins/module_utils/install/spark_files.py:_disk_files]
@@ -124,12 +124,12 @@ spark:
 scala:
   - paths: [/opt/scala/current]
     task: main.yml
-    from: [plugins/module_utils/install/scala.py, templates/scala/scala.sh.j2]
+    from: [plugins/module_utils/install/software/scala.py, templates/scala/scala.sh.j2]
 
 sparkd:
   - paths: [/opt/sparkd/current, /usr/local/bin/sparkd]
     task: main.yml
-    from: [plugins/module_utils/install/sparkd_tree.py:pack, plugins/modules/sparkd_install.py]
+    from: [plugins/module_utils/install/downloads/sparkd_tree.py:pack, plugins/modules/sparkd_install.py]
   - paths: [/var/lib/spark/secrets/, /var/lib/spark/secret-versions/, /etc/spark-master/, /etc/spark-ha/access/token]
     task: secrets.yml
     from: [plugins/filter/sparkd_secrets.py]
@@ -289,7 +289,7 @@ wordcount:
 preflight:
   - paths: [/opt/spark-ha/network-test]
     task: network_test.yml
-    from: [plugins/module_utils/preflight/network_probe.py]
+    from: [plugins/module_utils/preflight/probes/network_probe.py]
 
 lock:
   - paths: [/var/lib/spark-ha.lock]

@@ -10,17 +10,13 @@ from ansible.errors import AnsibleError
 from ansible.plugins.action import ActionBase
 from ansible.template import Templar
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
-    artifacts,
-    connectors,
-    maven,
-    python_extras,
-    python_lock,
-    spark_extras,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.bundle_writer import BundleWriter, platforms
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.scala import Scala
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import Target, TreeError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, maven, python_lock
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.bundle_writer import BundleWriter, platforms
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import Target, TreeError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.scala import Scala
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.modules.spark_artifact import prepare
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.controller import writable

@@ -20,13 +20,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import names, pem, plan
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client import access, credentials, pythons, routes, settings, tokens
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
-    artifacts,
-    connectors,
-    job_defaults,
-    user_registry,
-    web_logins,
-)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import user_registry, web_logins
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors, job_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import files as config_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.precedence import COPIED_FILE

@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, scratch, settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import spark_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_secrets import with_redaction
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_secrets import with_redaction
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 

@@ -5,8 +5,10 @@ from __future__ import annotations
 import base64
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors, maven, spark_extras
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import maven
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import java, runtimes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import java, runtimes
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner
 

@@ -17,7 +17,7 @@ from typing import Any, cast
 from ansible.errors import AnsibleConnectionFailure, AnsibleError
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import PYTHON_LINK
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import system
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.reachability import is_plain_worker
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import probe_arguments, requirements_of

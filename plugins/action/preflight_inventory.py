@@ -17,7 +17,7 @@ from ansible import constants
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import MANIFEST
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import MANIFEST
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import inheritance, requirements, tags
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules as preflight_rules

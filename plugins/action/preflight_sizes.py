@@ -8,8 +8,8 @@ from typing import Any, cast
 
 from ansible.utils.display import Display
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.computed_sizes import SizesResult
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sizing import Capacity
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.computed_sizes import SizesResult
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.requirements import requirements_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost

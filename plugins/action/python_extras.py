@@ -6,10 +6,10 @@ import json
 import shlex
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_extras, runtimes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_extras import LINK, RETIRED, VARIABLE, ExtraPython
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_packages import PREFIX, Probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import MACHINES
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import MACHINES
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras, runtimes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_extras import LINK, RETIRED, VARIABLE, ExtraPython
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import PREFIX, Probe
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import documented_arguments
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner

@@ -9,10 +9,11 @@ from pathlib import Path
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settings import application_name
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_extras, python_lock, python_packages
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_packages import Probe, name_of
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import MACHINES, PYTHONS, Target, TreeError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import python_lock
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import MACHINES, PYTHONS, Target, TreeError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras, python_packages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import Probe, name_of
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import documented_arguments
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 
 from ansible.errors import AnsibleConnectionFailure
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import runtimes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import ROOT
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import ROOT
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import documented_arguments
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import DISCOVERED, Provisioner

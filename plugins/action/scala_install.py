@@ -6,14 +6,14 @@ from pathlib import Path
 
 from ansible.utils.display import Display
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
     ArtifactError,
     fetch_into_cache,
     file_name,
     public_url,
     sealed,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.scala import Scala
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.scala import Scala
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 
 

@@ -12,15 +12,11 @@ from typing import Any
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
-    connectors,
-    daemon_defaults,
-    maven,
-    spark_extras,
-    spark_security,
-    user_files,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import user_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import maven
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors, daemon_defaults, spark_security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_files import (
     secrets_warning,
     shared_directories_warning,

@@ -17,7 +17,7 @@ from ansible.parsing.vault import EncryptedString
 from ansible.release import __version__ as ansible_version
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import secrets_in
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import secrets_in
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import __version__
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import NO_PYTHON, lacks_python
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import host_state
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import host_state
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostAction
 
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from ansible.errors import AnsibleFilterError
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import recommended
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
 
 
 def recommended_default(version: Any, name: str, fallback: Any, **variables: Any) -> Any:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import as_variables
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import as_variables
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.controller import writable
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_builds, python_extras
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_builds, python_extras
 
 
 def extra_pythons(entries: Iterable[object], root: str) -> list[dict[str, str]]:

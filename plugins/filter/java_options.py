@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import (
     heap,
     java_argument_file,
     java_options,
     property_line,
     spark_properties,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 
 
 class FilterModule:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.platforms import platform_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.platforms import platform_of
 
 
 def java_versions(offered: Iterable[int], spark_versions: Iterable[object], minor_versions: Mapping[str, Mapping[str, Any]]) -> list[int]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.queues import queue_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.queues import queue_options
 
 
 class FilterModule:

@@ -7,8 +7,8 @@ from secrets import token_urlsafe
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import LENGTH_BYTES
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import secret_rotation
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_history import Deployed, Secrets, fingerprint
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import secret_rotation
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_history import Deployed, Secrets, fingerprint
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.cluster_secrets import SEPARATOR
 
 

@@ -7,7 +7,8 @@ from typing import Any
 
 from ansible.template import accept_lazy_markers
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import java_text, quoting, unit_paths
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import quoting, unit_paths
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import java_text
 
 
 @accept_lazy_markers  # type: ignore[untyped-decorator]

@@ -6,7 +6,7 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import is_secret
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import marked
 
 DOCUMENTATION = r"""

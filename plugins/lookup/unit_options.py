@@ -6,7 +6,7 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_config import unit_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import unit_options
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.host_action import HostVariables
 
 DOCUMENTATION = r"""

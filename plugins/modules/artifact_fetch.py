@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
     ArtifactError,
     fetch_into_cache,
     file_name,

@@ -13,7 +13,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import secret_rotation
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import secret_rotation
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.cluster_secrets import REPORT_PATH, Stage
 

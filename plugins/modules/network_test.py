@@ -9,7 +9,7 @@ from typing import Any
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_probe
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import network_probe
 
 DOCUMENTATION = r"""
 module: network_test

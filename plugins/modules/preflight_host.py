@@ -30,7 +30,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settings import JAR
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment import record_file
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import users
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import (
     accounts_probe,
     foreign_probe,
     launcher_probe,

@@ -15,8 +15,8 @@ from typing import Any
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files, procfs
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_extras import INTERPRETER_PREFIX, LINK, RETIRED
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_packages import LAUNCHER, LOCK, NAME, PREFIX
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_extras import INTERPRETER_PREFIX, LINK, RETIRED
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import LAUNCHER, LOCK, NAME, PREFIX
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unpack import MARKER, installed_checksum
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.version_users import users
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages

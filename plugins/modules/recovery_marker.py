@@ -6,7 +6,7 @@ from __future__ import annotations
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import RECOVERY_MARKER
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.paths_probe import recovery_state, run_as
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.paths_probe import recovery_state, run_as
 
 DOCUMENTATION = r"""
 module: recovery_marker

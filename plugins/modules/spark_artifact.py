@@ -10,7 +10,7 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
     ArtifactError,
     Bundle,
     Checksum,
@@ -24,8 +24,17 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifa
     sealed,
     verify_file,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_layout import LAYOUT, repack, verified_recipe, zookeeper_tar
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.wheels import build_environment, download, setuptools_wheel
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.spark_layout import (
+    LAYOUT,
+    repack,
+    verified_recipe,
+    zookeeper_tar,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.wheels import (
+    build_environment,
+    download,
+    setuptools_wheel,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.quiet_module import QuietModule
 
 DOCUMENTATION = r"""

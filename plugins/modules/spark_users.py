@@ -15,7 +15,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import job_accounts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import job_accounts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.files_plan import PlanError, Wanted, apply
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import record
 from ansible_collections.spark_ha.standalone.plugins.module_utils.quiet_module import QuietModule

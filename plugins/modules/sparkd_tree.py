@@ -11,14 +11,14 @@ from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
     ArtifactError,
     cache_lock,
     digest_of,
     seal,
     sealed,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import (
     Target,
     TreeError,
     check_complete,
@@ -28,7 +28,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd
     source_files,
     wheel_files,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.wheels import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.wheels import (
     build_environment,
     run_pip,
     setuptools_wheel,

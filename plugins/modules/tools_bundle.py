@@ -9,9 +9,9 @@ from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError, cache_lock, digest_of
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.tools_layout import BundleError, Wheel, pack
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.wheels import pinned_wheel
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError, cache_lock, digest_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.tools_layout import BundleError, Wheel, pack
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.wheels import pinned_wheel
 
 DOCUMENTATION = r"""
 module: tools_bundle

@@ -14,13 +14,13 @@ from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
 from ansible.template import Templar
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import host_state
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
     ArtifactError,
     public_url,
     split_login,
     without_logins,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import host_state
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import marked
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_facts
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner, upload_directory

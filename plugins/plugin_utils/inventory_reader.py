@@ -16,8 +16,9 @@ from ansible.parsing.vault import EncryptedString
 from ansible.template import Templar
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import property_text, recommended, spark_layout
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret, secrets_in
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import spark_layout
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import property_text, recommended
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, secrets_in
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import lines as preflight_lines
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import literals as preflight_literals
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model

@@ -14,16 +14,16 @@ from ansible import constants
 from ansible.errors import AnsibleError
 from ansible.utils.display import Display
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
-    artifacts,
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import (
     platforms,
     python_builds,
     python_relocation,
     runtimes,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import survey as surveys
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.runtimes import Plan, Request
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import Survey
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import survey as surveys
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.runtimes import Plan, Request
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import Survey
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import without_closing_notice
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.probe_results import host_result, verdict_result

@@ -13,9 +13,10 @@ import pytest
 from data_servers import spark_home
 
 from ansible_collections.spark_ha.standalone.plugins.action.bundle_write import Contents
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts, maven, spark_extras
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.bundle_writer import BundleWriter
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, maven
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.bundle_writer import BundleWriter
 
 #: The class and the dependencies of each module in version 1. Spark has the classes Guava and Json.
 MODULES = {

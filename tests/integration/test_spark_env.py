@@ -17,7 +17,7 @@ import pytest
 from certificates import Authority
 from preflight_samples import sample_facts
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_packages import launcher
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import launcher
 from sparkd.config import loader, sources
 from sparkd.config.child_env import inherited
 from sparkd.localcluster.process import MARK

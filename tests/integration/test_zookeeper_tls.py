@@ -20,7 +20,7 @@ from ensemble import Ensemble
 from inventories import PLAIN
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import authority, layout, names, plan
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import java_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import java_properties
 from latchkeeper import zk
 from probes import fourletter
 

@@ -15,7 +15,7 @@ from client_bundles import SPARK_SECRET, deploy, play
 from computed_defaults import portable_defaults
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import names, pem
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_extras, python_packages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras, python_packages
 from sparkd.shared import writes_jar
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from playing import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import check_complete, source_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import check_complete, source_files
 
 pytestmark = pytest.mark.gate
 

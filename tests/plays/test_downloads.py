@@ -19,7 +19,7 @@ from typing import Any
 import pytest
 from project import as_ansible
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 
 VERSION = "4.3.0"
 NAME = f"spark-{VERSION}-bin-hadoop3.tgz"

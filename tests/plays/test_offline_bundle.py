@@ -20,10 +20,11 @@ import pytest
 from login_server import HEADER, SECRET, Server, files_with_the_password
 from project import ROOT, as_ansible
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts, bundle_writer, spark_extras, wheels
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError, Bundle
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.bundle_writer import BundleWriter
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import Target
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, bundle_writer, wheels
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError, Bundle
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.bundle_writer import BundleWriter
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import Target
 
 PLATFORM = f"{sys.version_info.major}.{sys.version_info.minor}-{platform.machine()}"
 ZOOKEEPER = "/zookeeper/zookeeper-3.9.5/apache-zookeeper-3.9.5-bin.tar.gz"

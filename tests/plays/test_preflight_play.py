@@ -14,8 +14,8 @@ import pytest
 from playing import ROOT, run
 from unreachable import failing_ssh
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import seal
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_layout import verified_recipe
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import seal
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.spark_layout import verified_recipe
 
 LAB: dict[str, dict[str, Any]] = {
     "zookeeper": {"a": {}, "b": {}, "c": {}},

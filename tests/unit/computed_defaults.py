@@ -6,9 +6,9 @@ import yaml
 from inventories import PLAIN, inventory
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import job_defaults, recommended
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sizing import Capacity
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import job_defaults, recommended
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
 from sparkd.config.portability import portable
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import file as backup_file
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.revoked_access import login_names, merged
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.revoked_access import login_names, merged
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.coordination import backup as records_file
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import revocations
 

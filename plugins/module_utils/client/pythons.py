@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_extras, python_lock, python_packages
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import Target
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import python_lock
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import Target
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras, python_packages
 
 
 @dataclass(frozen=True)

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import (
     connectors,
-    python_packages,
     recommended,
     spark_config,
     spark_security,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import is_secret
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_secrets import with_redaction
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_secrets import with_redaction
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_packages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.portability import DAEMON_PREFIXES, is_inheritable
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.sizes import cores_for_tasks

@@ -6,9 +6,9 @@ import hmac
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors, job_defaults, recommended
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.computed_sizes import computed_sizes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors, job_defaults, recommended
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.computed_sizes import computed_sizes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import sizes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import EXTENSIONS, configured

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.class_archive import FIRST_JAR
 
 #: The file in spark_conf_dir that lists the files of spark_conf_files, so that a later run can remove them.

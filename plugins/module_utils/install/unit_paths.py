@@ -13,10 +13,10 @@ from pathlib import PurePosixPath
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import shell_assignments
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import option_words
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.quoting import mount_unit
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import shell_assignments
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import option_words
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import text
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict
 
 Variables = Mapping[str, Any]

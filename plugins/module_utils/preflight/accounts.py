@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import account_ids
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.account_ids import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import account_ids
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.account_ids import (
     REPAIR,
     SPARK_GID,
     SPARK_UID,

@@ -8,8 +8,8 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import recommended, sizing
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sizing import Capacity
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended, sizing
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CAPACITY_RECORD
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults, owned

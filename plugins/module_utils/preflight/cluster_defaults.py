@@ -7,9 +7,9 @@ import json
 from collections.abc import Iterator
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import recommended
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.recommended import NEWEST_LINE, VARIABLE, VERSIONS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.recommended import NEWEST_LINE, VARIABLE, VERSIONS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost

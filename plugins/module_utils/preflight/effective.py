@@ -6,8 +6,8 @@ import contextlib
 import re
 from collections.abc import Iterator, Mapping
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import shell_assignments
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import shell_assignments
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.owned import Entry, environment_lines, mapping
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.files import argument_file, options

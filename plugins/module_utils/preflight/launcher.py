@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import has_launcher
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.runtimes import version_tuple
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.runtimes import version_tuple
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import LauncherRequest, NeedsByHost

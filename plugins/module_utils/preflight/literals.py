@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text, written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import is_secret
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import text, written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Problem
 
 _LEADING_ZERO = re.compile(r"[-+]?0[\d_]+")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.spark_names import OBSOLETE, UNITS

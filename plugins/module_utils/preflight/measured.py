@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import UNITS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import MACHINES, PYTHONS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import MACHINES, PYTHONS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import access_advice
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list

@@ -12,7 +12,7 @@ from functools import cached_property
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import is_secret
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import redact_urls
 
 #: The groups that make up a cluster.

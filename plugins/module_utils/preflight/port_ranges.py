@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_security
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost

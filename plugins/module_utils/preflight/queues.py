@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.queues import queue_options, validate
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.queues import queue_options, validate
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_dict
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.queues import PREFIX, fractions

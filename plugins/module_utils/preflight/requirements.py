@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import cast
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import runtimes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import PYTHON_LINK
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
     accounts,

@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import runtimes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import PYTHON_LINK
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, Requirements
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult, ProbesByHost

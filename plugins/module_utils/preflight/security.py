@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import web_logins
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import web_logins
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.lines import VERSION
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, name_list, show

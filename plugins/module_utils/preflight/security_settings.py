@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import effective, owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list, show

@@ -7,8 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import as_variables, key_values, sparkd_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import (
+    as_variables,
+    key_values,
+    sparkd_options,
+)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.lines import line_of

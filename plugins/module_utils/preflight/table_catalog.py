@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settings import GROUP
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import recommended
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_config import WAREHOUSE_KEY
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import WAREHOUSE_KEY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, show

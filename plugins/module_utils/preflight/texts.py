@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import option_words
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import option_words
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
 
 _NOT_IN_ACCOUNT = re.compile(r"""[\x00-\x1f\x7f"'\\:/,]""")

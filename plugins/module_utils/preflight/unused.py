@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import keys_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import keys_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, abbreviated, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.spark_names import ENVIRONMENT, OBSOLETE, PROPERTIES

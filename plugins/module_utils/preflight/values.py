@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import recommended
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import is_secret
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict, as_float, as_int, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import reachability, unused
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import (

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settings import GROUP
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_config import WAREHOUSE_KEY
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import WAREHOUSE_KEY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_dict
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import one_line
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import as_variables
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import as_variables
 
 #: The maximum number of items that a message lists.
 NAMES = 8

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import (
     VERSIONS_FILE,
     parse_versions,
     rotation_target,

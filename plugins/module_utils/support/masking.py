@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from urllib.parse import quote
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import printable
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_secrets import secret_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_secrets import secret_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import MASK, SHORT_SECRET, configured_secrets, mask
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import secret_keys
 

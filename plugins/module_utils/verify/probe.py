@@ -18,7 +18,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.account_ids import REPAIR
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.account_ids import REPAIR
 from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import missing_disks
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import excerpt
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.journal import known_secrets

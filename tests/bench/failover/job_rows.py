@@ -23,10 +23,10 @@ from ensemble import Ensemble
 from security_rows import AUTH, secure_cluster
 from spark_programs import home_of
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import job_defaults, recommended, spark_config
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import spark_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sizing import Capacity
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import job_defaults, recommended, spark_config
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import AutoSizeRequest
 from sparkd.up import free_ports

@@ -21,7 +21,7 @@ from ansible.plugins.filter.urlsplit import split_url
 from pyspark_apps import environment
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import spark_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
 
 ROOT = Path(__file__).resolve().parents[3]
 JAR = ROOT / "roles/spark_connect/files/cache-cleaner.jar"

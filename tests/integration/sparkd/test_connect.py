@@ -16,8 +16,8 @@ from polling import until
 from spark_programs import MARGIN_S, home_of
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_packages import udf_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import udf_properties
 from sparkd.up import LocalCluster, free_ports
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(1200)]

@@ -17,9 +17,9 @@ from computed_defaults import portable_defaults
 from spark_programs import MARGIN_S, home_of
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client.tokens import issued_token
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import recommended, spark_security
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import spark_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended, spark_security
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from sparkd.config.precedence import PORTABLE_FILE
 from sparkd.config.users import line
 from sparkd.core.ownership import Role, User

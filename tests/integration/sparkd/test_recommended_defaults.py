@@ -15,7 +15,7 @@ from project import ROOT
 from pyspark_apps import JAVA, environment
 from spark_programs import MARGIN_S, home_of
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.job_defaults import HIDDEN_WARNINGS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.job_defaults import HIDDEN_WARNINGS
 from sparkd.config.precedence import with_cluster_defaults
 from sparkd.core.memory_limits import limited_driver
 from sparkd.core.values import DriverDescription, ProcessRef

@@ -12,7 +12,7 @@ from data_servers import NO_METADATA, block, recipes, seaweedfs
 from local_path_jobs import OPTIONS
 from s3_jobs import APPENDED, append_twice, install
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.probe import Request, Verification
 from sparkd.config import files
 from sparkd.up import LocalCluster

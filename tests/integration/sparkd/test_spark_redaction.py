@@ -16,9 +16,9 @@ from polling import until
 from pyspark_apps import environment, spark_home
 from spark_programs import MARGIN_S
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import spark_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_secrets import with_redaction
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_secrets import with_redaction
 from sparkd.up import LocalCluster
 
 MARK = f"dummy{os.getpid()}x"

@@ -14,7 +14,7 @@ from pyspark_apps import environment
 from spark_programs import MARGIN_S, home_of
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client import settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_packages import launcher
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import launcher
 
 PROGRAM = """\
 import importlib.util, sys

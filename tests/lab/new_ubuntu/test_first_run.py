@@ -12,7 +12,7 @@ import readme
 from labs import GATEWAY, ROOT, run
 from versions.pythons import inventory_entry
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_builds
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_builds
 
 WITHOUT_LOCK = "lock_enabled=false"
 #: Holds the lock of apt's package lists, as apt-daily does after a boot, until the file /run/release-apt exists.
@@ -113,7 +113,7 @@ def checkout_with_local_build(lab):
     shutil.rmtree(checkout, ignore_errors=True)
     shutil.copytree(ROOT, checkout, symlinks=True, ignore=lambda directory, names: hidden(names) if directory == str(ROOT) else [])
     (checkout / ".venv").symlink_to(sys.prefix)
-    with (checkout / "plugins/module_utils/install/python_builds.py").open("a") as file:
+    with (checkout / "plugins/module_utils/install/software/python_builds.py").open("a") as file:
         file.write(f"urls = lambda *_: [{Path(entry['archive']).as_uri()!r}]\n")
         file.write(f"checksum = lambda version, _: {entry['checksum']!r} if version == '3.12' else 'sha256:' + '0' * 64\n")
     return checkout

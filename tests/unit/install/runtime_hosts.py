@@ -11,7 +11,7 @@ from typing import Any
 
 from preflight_samples import complete
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import runtimes, survey
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes, survey
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import system
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import VerdictResult
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.provision import Provisioner

@@ -13,7 +13,7 @@ from unittest.mock import Mock
 import pytest
 from polling import DEADLINE_S
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 
 HEX = hashlib.sha512(b"spark").hexdigest()
 NAME = "spark-4.3.0-bin-hadoop3.tgz"

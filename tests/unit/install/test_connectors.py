@@ -7,7 +7,7 @@ from inventories import LINES, inventory, one
 from project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client.settings import with_connectors
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connectors as preflight
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings

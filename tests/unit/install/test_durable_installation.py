@@ -15,7 +15,9 @@ from types import SimpleNamespace
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts, files_plan, runtimes, unpack
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import files_plan, unpack
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes
 from ansible_collections.spark_ha.standalone.plugins.modules import (
     destroy_paths,
     installed_versions,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.host_state import installed
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.host_state import installed
 
 
 def test_only_fully_installed_packages_count() -> None:

@@ -29,8 +29,9 @@ from runtime_hosts import (
 )
 
 from ansible_collections.spark_ha.standalone.plugins.filter.java_versions import packaged_java_home
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import runtimes, survey
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths_probe, runtime_versions, system
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes, survey
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import runtime_versions, system
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import paths_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import StorageRequest
 from ansible_collections.spark_ha.standalone.plugins.modules.ssh_user_key import key_type
 

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_extras, python_packages, python_relocation
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_extras import Retention
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import MACHINES, PYTHONS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import MACHINES, PYTHONS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras, python_packages, python_relocation
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_extras import Retention
 from ansible_collections.spark_ha.standalone.plugins.modules import python_environments
 
 ARCHIVE = {"version": 3.12, "archive": "python.tar", "checksum": "a" * 64}

@@ -10,7 +10,7 @@ import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.filter.units import jvm_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import quoting
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import java_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import java_properties
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import recommended
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
 
 PACKAGES = ["pandas>=2.2,<3", "pyarrow>=18", "numpy>=1.23.2", "setuptools; python_version >= '3.12'"]
 PACKAGES_FOR_SPARK_3 = [

@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.spark_ha.standalone.plugins.filter.secret_history import current_master, current_secrets, with_secret_history
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_set
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import authority, pem, selection
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import TITLES
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import TITLES
 from sparkd.core import retired_keys
 from sparkd.core.codec import decode, encode
 from sparkd.core.revocations import Revocation, fingerprint

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret, is_secret, secrets_in
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_secret, secrets_in
 from sparkd.shared import secret_keys
 from sparkd.shared.secret_keys import REDACTION_KEY, redact, redaction_pattern
 

@@ -6,8 +6,8 @@ import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.filter.secret_history import current_secrets, with_secret_history
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import secret_rotation
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import rotation_target
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import secret_rotation
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import rotation_target
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.cluster_secrets import SEPARATOR, Stage
 from sparkd.core import retired_keys
 from sparkd.core.codec import decode, encode

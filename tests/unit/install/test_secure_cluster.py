@@ -10,7 +10,8 @@ import pytest
 from secure_inventories import HASH, PORTS
 
 from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_set
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import secure_accounts, spark_security, web_logins
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import secure_accounts, web_logins
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_security
 from sparkd.http.security import auth
 
 WANTED = secure_accounts.Accounts("spark-submit", "spark", ["ada", "bob"], "spark-master", 477)

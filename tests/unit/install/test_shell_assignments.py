@@ -6,7 +6,8 @@ import subprocess
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import shell_assignments, spark_config, unit_paths
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import unit_paths
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import shell_assignments, spark_config
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import effective, model, owned
 
 NAME = "SPARK_LOCAL_DIRS"

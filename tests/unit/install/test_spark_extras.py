@@ -11,8 +11,9 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_config, spark_extras, spark_files, spark_secrets
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras, spark_files
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_config, spark_secrets
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import Secret
 
 SHA256 = hashlib.sha256(b"jar").hexdigest()

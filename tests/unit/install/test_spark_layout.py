@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_layout
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError, seal
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import spark_layout
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError, seal
 
 JARS = ["scala-library-2.13.18.jar", "zookeeper-3.9.5.jar", "zookeeper-jute-3.9.5.jar", "slf4j-api-2.0.17.jar", "hive-exec-2.3.10.jar"]
 PYPI = {

@@ -15,8 +15,14 @@ import pytest
 from packaging.requirements import Requirement
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import sparkd_tree
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import MACHINES, PYTHONS, Pin, Target, TreeError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import sparkd_tree
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import (
+    MACHINES,
+    PYTHONS,
+    Pin,
+    Target,
+    TreeError,
+)
 
 PACKAGE = ROOT / "daemons" / "sparkd"
 TARGET = Target("3.11", "x86_64")

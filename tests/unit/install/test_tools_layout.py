@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.tools_layout import BundleError, Wheel, pack
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.tools_layout import BundleError, Wheel, pack
 
 PACKAGE = ROOT / "daemons" / "latchkeeper"
 AGENT = "latchkeeper/connect-timeout.jar"

@@ -20,15 +20,10 @@ from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets impor
 from ansible_collections.spark_ha.standalone.plugins.module_utils.backup import file as backup_file
 from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.access import for_backup
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client import access, tokens
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
-    files_plan,
-    job_accounts,
-    user_changes,
-    user_files,
-    web_logins,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.job_accounts import COMMENT, Account
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.user_registry import Registry
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import files_plan
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import job_accounts, user_changes, user_files, web_logins
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.job_accounts import COMMENT, Account
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.user_registry import Registry
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import secrets_of

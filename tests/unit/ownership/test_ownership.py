@@ -13,11 +13,13 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import files_plan, host_state
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import files_plan
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import host_state
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims, leftovers, profiles, record, takeover
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import foreign, foreign_probe
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import foreign
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import foreign_probe
 from ansible_collections.spark_ha.standalone.plugins.modules import destroy_paths, host_ownership, zookeeper_set_aside
 
 VARIABLES = {

@@ -15,7 +15,8 @@ from unittest.mock import Mock
 import pytest
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import master_state, runtimes, spark_extras, unpack
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import master_state, spark_extras, unpack
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.lab_podman import LABEL_IMAGE, LABEL_LAB, LabError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import record, takeover
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.host import Host

@@ -16,7 +16,7 @@ from project import ROOT, as_ansible
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import master_state, quoting
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import security_probe
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import security_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services import daemon_process, journal, unit, unit_rules
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import Unit
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import user_files

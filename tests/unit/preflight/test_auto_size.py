@@ -10,7 +10,7 @@ from inventories import PLAIN, inventory
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client import settings as bundle_settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sizing import Capacity
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size, connect
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults as preflight_defaults
 from ansible_collections.spark_ha.standalone.plugins.modules.preflight_host import usable_cores

@@ -6,7 +6,7 @@ import pytest
 from inventories import inventory, one
 from preflight_samples import sample_facts
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import recommended
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
     auto_size,
     cluster_defaults,

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import controller
 

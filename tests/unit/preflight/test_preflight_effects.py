@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from inventories import inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults, inheritance, model, rules
 
 

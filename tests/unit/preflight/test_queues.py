@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 from inventories import LAB, inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import java_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import sparkd_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.queues import queue_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import java_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import sparkd_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.queues import queue_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import queues as preflight_queues
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules as preflight_rules
 from sparkd.config.loader import ConfigError, gather, load_master, master_settings

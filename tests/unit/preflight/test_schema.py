@@ -17,8 +17,9 @@ from preflight_samples import complete, sample_facts
 from project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import runtimes, survey, unit_paths, version_users
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.computed_sizes import SizesResult
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import unit_paths, version_users
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.computed_sizes import SizesResult
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes, survey
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.survey import Conflict
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema import facts, request, results
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe

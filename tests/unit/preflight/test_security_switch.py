@@ -12,8 +12,9 @@ from inventories import inventory, one
 from preflight_samples import complete, sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.filter.certificates import certificate_authorities
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import spark_properties
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import host_rules, security_probe, security_switch
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import host_rules, security_switch
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import security_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import MasterFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.security_switch import Run, Switch
 

@@ -8,8 +8,8 @@ import pytest
 from inventories import one
 from secure_inventories import problems
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import java_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import sparkd_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import java_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import sparkd_options
 from sparkd.config.loader import ConfigError, load_master
 from sparkd.settings import OidcSettings
 

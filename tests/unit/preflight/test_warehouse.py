@@ -7,7 +7,8 @@ from typing import Any
 import pytest
 from inventories import LAB, inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_config, unit_paths
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import unit_paths
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_config
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules, warehouse
 
 WITH = {**LAB, "spark_connect": ["edge"]}

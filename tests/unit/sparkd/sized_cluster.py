@@ -5,7 +5,7 @@ import dataclasses
 from core_harness import CoreHarness
 from gateway_harness import described
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sizing import Capacity
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import auto_size
 from sparkd.config.precedence import with_cluster_defaults
 from sparkd.core import events, sizes

@@ -5,7 +5,7 @@ import json
 import pytest
 from status_samples import GROUPS, SHARED, probes
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import TITLES, VERSIONS_FILE
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import TITLES, VERSIONS_FILE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, judge
 

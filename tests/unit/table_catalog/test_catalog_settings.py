@@ -3,7 +3,7 @@
 import pytest
 from inventories import LAB, LINES, inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import connectors
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model, rules
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings
 from sparkd.config.portability import portable

@@ -7,7 +7,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.rec
 
 
 class SystemSurvey(TypedDict):
-    """What the shell script of install/survey.py finds, even on a host without Python."""
+    """What the shell script of install/software/survey.py finds, even on a host without Python."""
 
     distribution: str
     version: str

@@ -5,7 +5,7 @@ from typing import Any, NotRequired, Required, TypedDict
 
 
 class RuntimesRequest(TypedDict):
-    """The acceptable versions of Python and Java, from install/runtimes.py."""
+    """The acceptable versions of Python and Java, from install/software/runtimes.py."""
 
     root: str
     spark: list[str]

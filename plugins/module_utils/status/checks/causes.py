@@ -6,7 +6,7 @@ import dataclasses
 import re
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import as_variables
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import as_variables
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import network
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.ensemble import managed_ensemble
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import abbreviate, log_command

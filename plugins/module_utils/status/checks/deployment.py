@@ -7,7 +7,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import restart_effect
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import has_missed, newest_change
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.runtimes import MIXED_VERSION_EFFECTS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.runtimes import MIXED_VERSION_EFFECTS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
     abbreviate,
 )

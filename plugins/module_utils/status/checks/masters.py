@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import as_variables
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import as_variables
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import health
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import last_backup, suspensions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (

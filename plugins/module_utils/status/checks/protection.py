@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import TITLES
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import TITLES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import health
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (

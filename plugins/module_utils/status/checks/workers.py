@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import as_variables
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import as_variables
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import health
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
     abbreviate,

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from certificates import Authority
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services import excerpt
 from sparkd import cli
 from sparkd.client import submit_defaults

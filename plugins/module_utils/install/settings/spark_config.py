@@ -9,23 +9,23 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import has_launcher
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import launcher
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import (
     connectors,
     job_defaults,
-    launcher,
-    python_packages,
     recommended,
     shell_assignments,
     spark_security,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.computed_sizes import computed_sizes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import heap
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import key_values, keys_of, sparkd_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text, written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.queues import queue_options
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import SECRET_KEY as SECRET_KEY
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret, is_secret
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_security import is_secure
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.computed_sizes import computed_sizes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import heap
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import key_values, keys_of, sparkd_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import text, written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.queues import queue_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import SECRET_KEY as SECRET_KEY
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_secret
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_security import is_secure
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_packages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import configured
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 

@@ -16,9 +16,9 @@ import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts, python_lock, wheels
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import MANIFEST, ArtifactError
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import MACHINES, PYTHONS, Target
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, python_lock, wheels
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import MANIFEST, ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import MACHINES, PYTHONS, Target
 
 #: The controller's Python dependencies. They are repeated from pyproject.toml, because an installed collection lacks that file.
 CONTROLLER = (

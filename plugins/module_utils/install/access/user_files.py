@@ -6,9 +6,9 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import revoked_access, web_logins
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.java_text import java_argument_file, property_line
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.user_registry import Registry
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import revoked_access, web_logins
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.user_registry import Registry
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import java_argument_file, property_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import users as users_file
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import CONNECT, SHARED_USER
 

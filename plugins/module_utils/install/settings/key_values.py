@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import text
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.keys import BY_NAME
 from ansible_collections.spark_ha.standalone.plugins.module_utils.variable_keys import SPARK_KEYS, SPARKD_OPTIONS
 

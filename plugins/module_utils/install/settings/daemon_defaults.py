@@ -7,8 +7,8 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_secrets import digest
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_secrets import digest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.keys import OURS, find
 
 RESTART = (

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import security_probe
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import security_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import AccountFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import WantedAccount
 

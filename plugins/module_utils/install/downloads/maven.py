@@ -18,14 +18,10 @@ from typing import IO, Any
 from ansible.module_utils.common.warnings import warn
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import (
-    artifacts,
-    connectors,
-    maven_relay,
-    spark_extras,
-    spark_layout,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, maven_relay, spark_layout
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import EXCLUDED_GROUPS
 
 TIMEOUT_S = 3600

@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.runtimes import either
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.runtimes import either
 
 
 def _supported(variables: Mapping[str, Any]) -> list[int]:

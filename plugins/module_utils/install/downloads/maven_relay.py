@@ -12,7 +12,7 @@ import urllib.error
 from collections.abc import Iterator, Sequence
 from http import HTTPStatus
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 
 READ_TIMEOUT_S = 60
 #: Ivy probes each module for these files, which no connector needs.

@@ -8,7 +8,7 @@ import re
 import shlex
 from collections.abc import Mapping, Sequence
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret, is_commonplace, is_secret
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_commonplace, is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY, redaction_pattern
 
 _XML_PROPERTY = re.compile(r"<property\b[^>]*>.*?</property\s*>", re.DOTALL)

@@ -14,7 +14,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import web_logins
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import web_logins
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import users as users_file
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.files import FILE_LIMIT
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import CONNECT_USER, PLAYBOOK_USER, SHARED_USER

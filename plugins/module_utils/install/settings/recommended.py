@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import supports_backups
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.property_text import text, written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import is_secret
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import PYTHON_LINK
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import text, written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import PYTHON_LINK
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.key_values import sparkd_options
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import sparkd_options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.queues import (
     NAME,

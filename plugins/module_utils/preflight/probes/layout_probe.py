@@ -7,7 +7,7 @@ from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CAPACITY_RECORD, DEFAULTS_RECORD
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_probe
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import network_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import LayoutFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import LayoutRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import etc_hosts

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import recommended
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.computed_sizes import computed_sizes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.computed_sizes import computed_sizes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import sizes
 

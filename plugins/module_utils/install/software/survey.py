@@ -7,8 +7,8 @@ import shlex
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import platforms
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import PYTHONS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import PYTHONS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import platforms
 
 #: The directory of the links "python3" and "java", and of the unpacked archives.
 ROOT = "/opt/spark-ha"

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import one_line
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.web_logins import BUILT_IN
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.web_logins import BUILT_IN
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import users as users_file
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import CONNECT, CONNECT_USER, runs_as
 

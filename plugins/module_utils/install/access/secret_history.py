@@ -12,8 +12,8 @@ import json
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import revoked_access
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import revoked_access
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import (
     ROTATING,
     TITLES,
     parse_versions,

@@ -19,10 +19,10 @@ from packaging.markers import Marker
 from packaging.requirements import InvalidRequirement, Requirement
 from packaging.version import Version
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import artifacts, wheels
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import ArtifactError
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.python_packages import LOCK, lock_head, name_of
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import PYTHONS, Target, parse_lock
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, wheels
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import PYTHONS, Target, parse_lock
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import LOCK, lock_head, name_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import pip_config, uv_logins
 
 #: The path of the lock file in an offline bundle.

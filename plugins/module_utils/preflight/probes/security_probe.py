@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, cast
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import untrusted_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_versions import VERSIONS_FILE
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import VERSIONS_FILE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import InstalledCertificate, SecurityFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import SecurityRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security_probe import SWITCH_MARKER, certificates

@@ -14,7 +14,7 @@ import zipfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifacts import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import (
     OFFLINE_HINT,
     ArtifactError,
     Bundle,
@@ -24,7 +24,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.artifa
     sealed,
     without_logins,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import Target, check_wheels, parse_lock
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import Target, check_wheels, parse_lock
 
 PIP_TIMEOUT_S = 600
 #: The build requirement of sparkd and pyspark, and the folder of its wheel in the cache and in a bundle.

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.secret_keys import Secret
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import CONNECTORS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 

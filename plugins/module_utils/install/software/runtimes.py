@@ -9,11 +9,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import python_builds
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install import survey as surveys
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.platforms import Package
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.sparkd_tree import PYTHONS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.survey import ROOT, Survey
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import PYTHONS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_builds
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import survey as surveys
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.platforms import Package
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import ROOT, Survey
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
 
 #: The oldest Python that runs this collection's modules.

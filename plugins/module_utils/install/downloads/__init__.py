@@ -1,0 +1,1 @@
+"""Download, verify and pack the software on the controller, and write offline bundles."""
