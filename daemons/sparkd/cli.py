@@ -13,7 +13,7 @@ from collections.abc import Sequence
 #: Heading in the help -> subcommand name -> (module in commands/, function, one-line summary).
 GROUPS: dict[str, dict[str, tuple[str, str, str]]] = {
     "jobs": {
-        "submit": ("submit", "run", "submit a command, a jar or a Python program to the cluster"),
+        "submit": ("submit.command", "run", "submit a command, a jar or a Python program to the cluster"),
         "list": ("manage", "listing", "list jobs, schedules, drivers, applications or workers"),
         "status": ("manage", "status", "show the status of a driver"),
         "logs": ("logs", "run", "print the output of a driver or an executor"),

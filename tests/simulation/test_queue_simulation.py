@@ -18,10 +18,10 @@ from sparkd.core import events
 from sparkd.core.effects import EndProcess, LaunchDriver, LaunchExecutor, NotifyApplication, Outcome
 from sparkd.core.entities import Application, Driver, Worker
 from sparkd.core.events import Event
+from sparkd.core.explain.waiting import QueueStatus
 from sparkd.core.scheduling.deadlock import executor_of
 from sparkd.core.scheduling.queues import Size
 from sparkd.core.values import Policy, ProcessRef, Queue
-from sparkd.core.waiting import QueueStatus
 
 SEEDS = seeds_of("SPARKD_QUEUE_SEEDS", 120)
 PARTS = 4

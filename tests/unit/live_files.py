@@ -3,7 +3,7 @@
 import contextlib
 from pathlib import Path
 
-from sparkd.processes import trees
+from sparkd.processes.disk import trees
 
 
 def find(directory: Path, pattern: str = "*") -> list[Path]:

@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 from types import SimpleNamespace
 
-from sparkd.processes import temporary
+from sparkd.processes.disk import temporary
 from sparkd.processes.shim import LauncherLink
 
 TEMPLATES, UNITS = Path("/opt/templates"), Path("/run/systemd/system")

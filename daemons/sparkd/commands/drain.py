@@ -73,7 +73,7 @@ def run(argv: list[str]) -> int:
 
 def _write_request(args: argparse.Namespace) -> tuple[str, Layout]:
     """Write the drain request to the worker's state directory, and return the worker's id and paths. Raises UsageError."""
-    from ..processes import maintenance
+    from ..processes import drain_file
     from ..processes.control_dir import where
     from ..processes.files import WorkDirError, load_state
     from .reset import configured
@@ -90,7 +90,7 @@ def _write_request(args: argparse.Namespace) -> tuple[str, Layout]:
     if state is None:
         raise UsageError(f"--work-dir {named}: no worker has used this directory ({layout.state} does not exist)")
     if not args.look:
-        maintenance.write_mode(layout, "" if args.undo else "end" if args.end else "move" if args.move else "out")
+        drain_file.write_mode(layout, "" if args.undo else "end" if args.end else "move" if args.move else "out")
     return state.worker_id, layout
 
 
@@ -98,7 +98,7 @@ def _wait_until_applied(
     client: Client, worker_id: str, layout: Layout, args: argparse.Namespace, decommission_cache: dict[str, bool | None]
 ) -> dict[str, Any]:
     """Wait up to FOLLOW_S for the leader to report the requested drain state, and return the worker's status."""
-    from ..processes.maintenance import request_resume
+    from ..processes.drain_file import request_resume
 
     until, resume = time.monotonic() + FOLLOW_S, args.undo
     while True:

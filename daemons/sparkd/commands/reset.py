@@ -29,8 +29,9 @@ def reset_worker(argv: list[str]) -> int:
     args = options.parse_args(argv)
     if args.json and not args.check:
         raise UsageError("--json requires --check")
-    from ..processes import maintenance, reclaim
+    from ..processes import drain_file
     from ..processes.control_dir import forget, where
+    from ..processes.disk import staged_files_sweep
     from ..processes.files import Lock, WorkDirError
     from ..processes.orphan_scan import restore_live_shims
 
@@ -54,12 +55,12 @@ def reset_worker(argv: list[str]) -> int:
                 f"{', '.join(running)} {'is' if len(running) == 1 else 'are'} still running; wait, or pass --end to kill the processes"
             )
         # Delete the stored commands of drivers and executors, because they may contain secrets.
-        reclaim.keep_only_records(layout)
-        drain_request = maintenance.read_mode(layout)
+        staged_files_sweep.keep_only_records(layout)
+        drain_request = drain_file.read_mode(layout)
         kept = forget(layout)
         if drain_request:  # Keep the drain request across the reset, because the host is still in maintenance.
             layout.make()
-            maintenance.write_mode(layout, drain_request)
+            drain_file.write_mode(layout, drain_request)
     finally:
         lock.release()
     print(f"the worker was reset; its old journal is in {kept}")

@@ -16,7 +16,6 @@ from . import (
     backoff,
     crash_loop,
     diagnosis,
-    explain_fit,
     ids,
     job_options,
     limits,
@@ -30,6 +29,7 @@ from .bulk import take
 from .effects import Answer, EndProcess, LaunchDriver
 from .entities import Driver, Worker, shortened
 from .events import ClearCompleted, KillAllDrivers, KillDriver, SubmitDriver, UnregisterApplication
+from .explain import fit as explain_fit
 from .ownership import scoped
 from .resources import unfit
 from .scheduling import queues

@@ -9,9 +9,10 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TypeVar
 
-from . import ownership, waiting
+from . import ownership
 from .cluster import Cluster
 from .entities import Application, Driver, Worker
+from .explain import waiting
 from .schedules import Schedule
 
 E = TypeVar("E", Driver, Application)

@@ -19,7 +19,7 @@ from aiohttp import web
 from ..core.cluster import Cluster
 from ..core.cluster_secrets import REPORT_PATH
 from ..core.entities import Driver
-from ..core.explain import driver_summary, json_fields, resources_json, summary_fields
+from ..core.explain.reasons import driver_summary, json_fields, resources_json, summary_fields
 from ..core.resources import free as unused
 from ..core.resources import used
 from ..core.states import MasterStatus

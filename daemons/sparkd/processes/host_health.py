@@ -13,8 +13,8 @@ from pathlib import Path
 from ..settings import WorkerSettings
 from ..shared.disk_space import FREE_BYTES
 from . import launcher_client
+from .disk.scratch import roots_of
 from .files import Layout
-from .scratch import roots_of
 
 log = logging.getLogger(__name__)
 

@@ -186,7 +186,7 @@ def _write_archive(root: Path, top: Path, skip: int, summary: dict[str, Any], ou
 
 @contextlib.contextmanager
 def _without_cleanup(directory: Path) -> Iterator[None]:
-    """Wait until leftovers.py is not deleting files, and delay its start until the end of the block."""
+    """Wait until staged_files.py is not deleting files, and delay its start until the end of the block."""
     with contextlib.ExitStack() as stack:
         with contextlib.suppress(OSError):
             fcntl.flock(stack.enter_context((directory / STAGED).open("rb")), fcntl.LOCK_SH)

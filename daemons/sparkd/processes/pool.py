@@ -24,11 +24,12 @@ from ..core.resources import Addresses, share
 from ..core.values import ApplicationDescription, DriverDescription, ProcessRef, ProcessReport, RunAs
 from ..settings import WorkerSettings
 from ..util.clock import wall_ms
-from . import reclaim, released_shuffles, scratch, shuffle_files, survivors, temporary
 from . import restart_policy as ends
+from . import survivors
 from .active_process import ActiveProcess, TerminationRequested
 from .contact import Contact
 from .control_dir import forgotten_layouts
+from .disk import released_shuffles, scratch, shuffle_files, staged_files_sweep, temporary
 from .files import Layout, cannot_write, directory_name, read_json
 from .host_health import HostHealth
 from .journal import Journal, JournaledProcess
@@ -315,8 +316,8 @@ class Pool:
         """Remove the scratch directories, temporary directories and leftovers that no job needs any more. This can take minutes."""
         await asyncio.to_thread(scratch.sweep, self.layout, _ActiveOwners(self.active), self.settings.launcher)
         await asyncio.to_thread(temporary.sweep, self.layout, self.active, self.settings.launcher)
-        await in_own_thread(reclaim.sweep, self.layout, self._may_sweep, self.settings.launcher)
-        await in_own_thread(reclaim.sweep_forgotten, self.layout, self.settings.launcher)
+        await in_own_thread(staged_files_sweep.sweep, self.layout, self._may_sweep, self.settings.launcher)
+        await in_own_thread(staged_files_sweep.sweep_forgotten, self.layout, self.settings.launcher)
 
     def _may_sweep(self, ref: ProcessRef) -> bool:
         """Return whether a process has terminated, and no task uses its files. The leader may repeat a launch that is not journaled."""
@@ -767,7 +768,7 @@ class Pool:
     async def _remove_files(self, process: ActiveProcess) -> None:
         """Remove a terminated process's files, except its logs, its program's files and the files that its application needs."""
         await in_own_thread(temporary.remove, self.layout.attempt(process.ref), self.settings.launcher)
-        await in_own_thread(reclaim.reclaim, self.layout, process.ref, self.settings.launcher)
+        await in_own_thread(staged_files_sweep.reclaim, self.layout, process.ref, self.settings.launcher)
         if process.ref.kind == "driver" and process.report.runs:  # A launched driver has scratch directories of its own.
             self._finished_apps.add(process.ref.owner)
         await self._remove_scratch_if_unused(process.ref.owner)

@@ -24,8 +24,9 @@ from ..rpc.spark import codec
 from ..rpc.spark.messages import AppDescription, MessageError
 from ..rpc.suid.lines import SparkVersions
 from ..settings import WorkerSettings
-from . import job_dirs, job_files, reclaim, scratch, survivors, temporary, working_files
+from . import job_files, survivors
 from .active_process import ActiveProcess
+from .disk import job_dirs, scratch, staged_files_sweep, temporary, working_files
 from .files import Layout, cannot_write, write_private
 from .launcher_client import in_own_thread
 from .launching import driver, driver_scratch, executor, host_defaults, launch, security, staging
@@ -66,7 +67,7 @@ class Preparer:
             )
         try:
             if process.adopted and process.ref.kind == "driver":
-                await in_own_thread(reclaim.discard_preparation, self.layout, process.ref, settings.launcher)
+                await in_own_thread(staged_files_sweep.discard_preparation, self.layout, process.ref, settings.launcher)
             directory = await asyncio.to_thread(self._make_directory, process, logs)
             if process.description is not None and process.description.outputs:
                 await asyncio.to_thread(working_files.expect_fetch, logs, process.description.outputs)
@@ -132,7 +133,7 @@ class Preparer:
 
     def _make_directory(self, process: ActiveProcess, logs: Path) -> Path:
         """Create a process's directories, and return the one that the process can write. Raises LaunchError, OSError."""
-        (self.layout.attempt(process.ref) / reclaim.DONE).unlink(missing_ok=True)
+        (self.layout.attempt(process.ref) / staged_files_sweep.DONE).unlink(missing_ok=True)
         if process.run_as is None:
             logs.mkdir(parents=True, exist_ok=True)
             return logs

@@ -18,11 +18,11 @@ from ..config import values as v
 from ..rpc.spark.auth_settings import auth_properties
 from ..rpc.spark.messages import Command
 from ..settings import ShuffleSettings
+from .disk.shuffle_files import is_listening
 from .files import Layout
 from .launching import java
 from .launching.launch import MODULE_OPTIONS
 from .runs import Run, ShimSpec, write_files
-from .shuffle_files import is_listening
 from .supervise import describe_exit
 
 log = logging.getLogger(__name__)

@@ -8,7 +8,7 @@ import pytest
 from polling import is_running, until
 
 from sparkd import cli
-from sparkd.processes import cleanup, reclaim, working_files
+from sparkd.processes.disk import retention, staged_files_sweep, working_files
 from sparkd.up import LocalCluster, Shape
 
 pytestmark = pytest.mark.lease
@@ -113,8 +113,8 @@ def test_the_worker_tracks_fetches_and_explains_deleted_files(sparkd, cluster):
     assert working_files.has_unfetched(logs)
     sparkd(f"fetch {driver} out")
     until(lambda: not working_files.has_unfetched(logs), 60, "the record of the fetch")
-    until((cluster.work_dir("worker-1") / ".sparkd/run" / driver / "d1" / reclaim.DONE).exists)
-    cleanup._remove_working_files(logs, "")
+    until((cluster.work_dir("worker-1") / ".sparkd/run" / driver / "d1" / staged_files_sweep.DONE).exists)
+    retention._remove_working_files(logs, "")
     assert "disk was nearly full" in sparkd(f"fetch {driver} out --overwrite", code=1).err
     assert sparkd(f"logs {driver}").out == "log\n"
 

@@ -20,7 +20,7 @@ from spark_programs import MARGIN_S
 from unshared_cluster import UNSHARE
 from wheels import wheel
 
-from sparkd.processes import leftovers, reclaim, trees
+from sparkd.processes.disk import staged_files, staged_files_sweep, trees
 from sparkd.processes.files import read_json
 from sparkd.processes.runs import Started, session
 from sparkd.up import LocalCluster, Shape
@@ -146,7 +146,7 @@ def kill_and_await_cleanup(cluster):
     """Kill the first executor, and return its working directory after the cleanup."""
     work = cluster.work_dir("worker-1")
     kill_runs(cluster, "app-*/e0")
-    until(lambda: any(work.glob(f".sparkd/run/app-*/e0/{reclaim.DONE}")), MARGIN_S)
+    until(lambda: any(work.glob(f".sparkd/run/app-*/e0/{staged_files_sweep.DONE}")), MARGIN_S)
     return next(work.glob("app-*/0/job"))
 
 
@@ -159,11 +159,14 @@ def test_an_executor_that_is_killed_while_fetching_leaves_no_downloads(cluster, 
         submit_job(cluster, tmp_path, PROGRAM.replace("context = ", f"{setting}\ncontext = "))
         silent.settimeout(MARGIN_S)
         with silent.accept()[0]:
-            until(lambda: any(leftovers.PROJECT in path.read_text() for path in work.glob(f"app-*/0/job/{leftovers.FETCHING}")), MARGIN_S)
+            until(
+                lambda: any(staged_files.PROJECT in path.read_text() for path in work.glob(f"app-*/0/job/{staged_files.FETCHING}")),
+                MARGIN_S,
+            )
             assert any(work.glob("app-*/0/job/env/lib/large"))
             caches = live_files.find(scratch_dir(cluster.directory / "worker-1"), "executor-*/spark-*/*_cache")
             assert caches
-            assert {path.name for path in kill_and_await_cleanup(cluster).iterdir()} == {leftovers.FETCHING, leftovers.SCRATCH}
+            assert {path.name for path in kill_and_await_cleanup(cluster).iterdir()} == {staged_files.FETCHING, staged_files.SCRATCH}
             assert not any(path.exists() for path in caches)
 
 

@@ -15,7 +15,7 @@ from spark_programs import MARGIN_S, home_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import shuffle_service_properties
 from sparkd.config.users import line
 from sparkd.core.ownership import Role, User
-from sparkd.processes import released_shuffles
+from sparkd.processes.disk import released_shuffles
 from sparkd.rpc.spark.auth_settings import auth_properties
 from sparkd.settings import SparkAuth
 from sparkd.up import LocalCluster

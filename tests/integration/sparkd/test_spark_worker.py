@@ -20,8 +20,8 @@ from spark_programs import LINES, page, python_home
 
 from sparkd.config.files import argument_file
 from sparkd.processes.control_dir import where
+from sparkd.processes.disk.scratch import directories
 from sparkd.processes.launching import java
-from sparkd.processes.scratch import directories
 from sparkd.rpc.spark.messages import Command
 from sparkd.up import Shape
 

@@ -15,7 +15,7 @@ import pytest
 from ansible_collections.spark_ha.standalone.plugins.module_utils import mounts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import prepare_disks, spark_files, unit_paths
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import paths
-from sparkd.processes import job_dirs
+from sparkd.processes.disk import job_dirs
 
 as_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 NOBODY = pwd.getpwnam("nobody").pw_uid

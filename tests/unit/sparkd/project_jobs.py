@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 from wheels import wheel
 
-from sparkd.commands import submit
+from sparkd.commands.submit import command as submit
 from sparkd.core.values import DriverDescription, Upload
 from sparkd.processes.launching import staging
 from sparkd.shared import pip_config

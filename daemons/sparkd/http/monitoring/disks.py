@@ -9,7 +9,7 @@ from pathlib import Path
 
 from prometheus_client.core import GaugeMetricFamily, Metric
 
-from ...processes.scratch import roots_of
+from ...processes.disk.scratch import roots_of
 from ...settings import MasterSettings, WorkerSettings
 from ...uploads.store import directory_of
 

@@ -20,9 +20,9 @@ from prometheus_client.registry import Collector
 from ... import __version__
 from ...core.counters import initial_counters
 from ...core.entities import Driver
+from ...core.explain.waiting import QueueStatus
 from ...core.states import ApplicationState, DriverState, MasterStatus, WorkerState
 from ...core.values import Usage
-from ...core.waiting import QueueStatus
 from ...schedules.status import Status
 from ...settings import TlsFiles
 from ...util.clock import wall_ms

@@ -24,7 +24,8 @@ from ...rpc.spark.messages import Command
 from ...settings import SparkAuth
 from ...shared import connectors
 from ...shared.secret_keys import REDACTION_KEY, redaction_pattern
-from .. import job_dirs, job_files, launcher_client, leftovers, result_sync
+from .. import job_files, launcher_client, result_sync
+from ..disk import job_dirs, staged_files
 from ..files import cannot_write
 from ..runs import PRIVATE_DIRECTORY, Unit
 from ..shim import LauncherError
@@ -84,7 +85,7 @@ async def prepare(request: Request) -> tuple[launch.Launch, Path | None]:
     if description.resource:
         path = await fetch(description.resource, directory, hadoop=configured.hadoop, keep=request.keep_fetched)
         if path.parent == directory and not request.keep_fetched:
-            await in_thread(leftovers.record_fetched, directory, [path])
+            await in_thread(staged_files.record_fetched, directory, [path])
     if description.inherits_defaults:
         usable = await in_thread(host_defaults.without_missing, request.ref.owner, description, configured.defaults, request.place, path)
         description, command = _replace_properties(description, command, usable)
@@ -203,7 +204,7 @@ async def _with_py_files(description: DriverDescription, directory: Path, hadoop
             # A relative path starts at the driver's working directory.
             path = directory.parent / local if local else await fetch(item, directory, hadoop=hadoop, keep=keep)
             if local is None and path.parent == directory and not keep:
-                await in_thread(leftovers.record_fetched, directory.parent, [path])
+                await in_thread(staged_files.record_fetched, directory.parent, [path])
             if path.suffix == ".py" and path.parent != directory:
                 await asyncio.to_thread(_link, path, directory)
             entries.append(str(directory if path.suffix == ".py" else path))

@@ -28,7 +28,7 @@ from ...settings import WorkerSettings
 from ...uploads import archives, transfer
 from ...uploads.store import Incoming, TransferError
 from ...util.tls import client_context
-from .. import job_dirs, leftovers, trees
+from ..disk import job_dirs, staged_files, trees
 from ..job_files import JOB, STAGED
 from ..result_sync import DOWNLOADS
 from . import fetch
@@ -41,7 +41,7 @@ log = logging.getLogger(__name__)
 #: The executors' environment variable with the working directory of a driver that has uploads.
 JOB_VARIABLE = "SPARKD_JOB_DIR"
 #: The directories into which Spark unpacks the project and its packages on an executor. The project comes first on PYTHONPATH.
-ON_EXECUTOR = {"directory": leftovers.PROJECT, "packages": leftovers.PACKAGES}
+ON_EXECUTOR = {"directory": staged_files.PROJECT, "packages": staged_files.PACKAGES}
 #: Maximum bytes that one archive may unpack to.
 UNPACKED_LIMIT = 16 << 30
 #: A driver fails if the leader has not provided an uploaded file for this many seconds. Time without a leader does not count.
@@ -118,11 +118,11 @@ async def place_uploads(
 
 def _move_stripped_job(directory: Path) -> None:
     """Rename a working directory whose uploads were deleted. An attempt can run again after a restore or the loss of the journal."""
-    if (directory / leftovers.STRIPPED).exists():
+    if (directory / staged_files.STRIPPED).exists():
         with contextlib.suppress(FileNotFoundError):
             (directory / JOB).rename(directory / f"{JOB}.{time.time_ns()}")
         (directory / STAGED).unlink(missing_ok=True)
-        (directory / leftovers.STRIPPED).unlink()
+        (directory / staged_files.STRIPPED).unlink()
 
 
 def _joined(separator: str, *parts: str | None) -> str:

@@ -11,10 +11,10 @@ import pytest
 
 from sparkd.client import ClientError, fetching, logs
 from sparkd.client.projects.files import project_files
-from sparkd.commands import submit_parser
 from sparkd.commands.common import UsageError
 from sparkd.commands.fetch import targets_of
-from sparkd.commands.results import Results
+from sparkd.commands.submit import parser as submit_parser
+from sparkd.commands.submit.results import Results
 from sparkd.processes import job_files
 from sparkd.processes.launching import executor
 

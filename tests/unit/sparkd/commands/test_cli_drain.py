@@ -18,7 +18,7 @@ from sparkd import cli
 from sparkd.commands import drain
 from sparkd.core.events import SubmitDriver, WorkerRegistered
 from sparkd.core.values import DriverDescription
-from sparkd.processes import maintenance
+from sparkd.processes import drain_file
 from sparkd.processes.control_dir import where
 from sparkd.processes.files import State, save_state
 
@@ -42,7 +42,7 @@ def test_drain_records_the_request_and_lists_processes(tmp_path: Path, capsys: C
         steps = [(["--look"], "", 0), ([], "out", 1), (["--look"], "out", 0), (["--end"], "end", 1), (["--undo"], "", 0)]
         for flags, wish, code in steps:  # The worker never applies the request, like a worker of an older release.
             assert cli.run([*base, *flags]) == code
-            assert maintenance.read_mode(layout) == wish
+            assert drain_file.read_mode(layout) == wish
         output = capsys.readouterr()
         assert f"driver {driver_id} (job): supervised" in output.out
         assert output.err.count("still accepts work") == 2 and "systemctl restart spark-worker" in output.err
@@ -62,10 +62,10 @@ def test_undo_fails_unless_the_worker_is_in_service(tmp_path: Path, capsys: Capt
         assert cli.run(undo) == 1 and "systemctl start spark-worker" in capsys.readouterr().err
         masters[0].handle(WorkerRegistered(dataclasses.replace(WORKER, decommissioned=True)))
         assert cli.run(undo) == 1 and "is still decommissioned" in capsys.readouterr().err
-        assert maintenance.take_resume_request(layout)
+        assert drain_file.take_resume_request(layout)
         assert cli.run(["explain", WORKER.id, "--masters", masters.text]) == 0 and "sparkd drain --undo" in capsys.readouterr().out
         masters[0].handle(WorkerRegistered(WORKER))
-        assert cli.run(undo) == 0 and not maintenance.take_resume_request(layout)
+        assert cli.run(undo) == 0 and not drain_file.take_resume_request(layout)
 
 
 def test_unused_work_directory_is_a_usage_error(tmp_path: Path, capsys: Captured) -> None:

@@ -16,7 +16,7 @@ from sparkd.coordination.counter import Counter
 from sparkd.coordination.filesystem.directory import RecoveryDirectory
 from sparkd.core.effects import Write
 from sparkd.core.values import Epoch, Record
-from sparkd.processes import files, maintenance
+from sparkd.processes import drain_file, files
 from sparkd.processes.control_dir import where
 
 Captured = pytest.CaptureFixture[str]
@@ -186,10 +186,10 @@ def test_check_reports_the_cluster_and_the_processes_of_a_running_worker(tmp_pat
 
 def test_a_drained_worker_stays_drained_after_a_reset(tmp_path: Path) -> None:
     layout = used_work_dir(tmp_path / "work")
-    maintenance.write_mode(layout, "out")
+    drain_file.write_mode(layout, "out")
     assert cli.run(["reset-worker", "--work-dir", str(layout.root)]) == 0
     assert files.load_state(where(layout.root)) is None
-    assert maintenance.read_mode(where(layout.root)) == "out"
+    assert drain_file.read_mode(where(layout.root)) == "out"
 
 
 @pytest.mark.parametrize("options", [["--check"], ["--untouched"]])

@@ -3,10 +3,10 @@
 import pytest
 
 from sparkd.client.submit_defaults import Properties
-from sparkd.commands import submit_parser
-from sparkd.commands.submit_description import describe_driver
-from sparkd.commands.submit_files import JobFiles
-from sparkd.commands.submit_options import PROPERTY_OPTIONS
+from sparkd.commands.submit import parser as submit_parser
+from sparkd.commands.submit.description import describe_driver
+from sparkd.commands.submit.files import JobFiles
+from sparkd.commands.submit.options import PROPERTY_OPTIONS
 
 
 def describe(*argv):

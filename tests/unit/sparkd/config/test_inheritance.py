@@ -69,7 +69,7 @@ async def test_a_driver_gets_the_whole_environment_and_nothing_of_the_daemon(tmp
 
 
 def test_spark_local_dir_is_the_fallback_scratch_directory(tmp_path: Path) -> None:
-    from sparkd.processes.scratch import roots_of
+    from sparkd.processes.disk.scratch import roots_of
 
     (tmp_path / "spark-defaults.conf").write_text("spark.local.dir /a, /b\n")
     environ = {"SPARK_CONF_DIR": str(tmp_path)}

@@ -6,7 +6,8 @@ import pytest
 from core_harness import CoreHarness, a_driver, an_app
 
 from sparkd import master_figures
-from sparkd.core import deadlock, drivers, lending, preemption, queue_scheduling, waiting
+from sparkd.core import deadlock, drivers, lending, preemption, queue_scheduling
+from sparkd.core.explain import waiting
 from sparkd.core.resources import Request
 from sparkd.core.values import Now, Policy, Queue
 from sparkd.processes import java

@@ -11,9 +11,9 @@ import spark_homes
 
 from sparkd.config.files import argument_file, properties
 from sparkd.core.values import DriverDescription, ProcessRef
-from sparkd.processes import scratch
-from sparkd.processes.cleanup import clean
 from sparkd.processes.control_dir import where
+from sparkd.processes.disk import scratch
+from sparkd.processes.disk.retention import clean
 from sparkd.processes.files import Layout
 from sparkd.processes.launching import java, launch
 from sparkd.processes.launching.executor import JAR, executor

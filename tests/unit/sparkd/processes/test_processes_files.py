@@ -16,8 +16,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from sparkd.core.values import Epoch, ProcessRef
-from sparkd.processes.cleanup import clean
 from sparkd.processes.control_dir import take, where
+from sparkd.processes.disk.retention import clean
 from sparkd.processes.files import Layout, Lock, State, WorkDirError, directory_name, load_state, save_state, write_private
 from sparkd.processes.launching.fetch import FetchError, fetch
 from sparkd.processes.logs import read_log

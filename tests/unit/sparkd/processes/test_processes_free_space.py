@@ -12,9 +12,9 @@ from polling import DEADLINE_S
 from worker_harness import Master, settings, shell, until, working
 
 from sparkd.core.values import ProcessRef
-from sparkd.processes import cleanup, scratch, working_files
-from sparkd.processes.cleanup import MINIMUM, RESERVE, free_space
 from sparkd.processes.control_dir import where
+from sparkd.processes.disk import retention, scratch, working_files
+from sparkd.processes.disk.retention import MINIMUM, RESERVE, free_space
 from sparkd.processes.files import Layout, write_private
 from sparkd.worker import daemon
 
@@ -85,8 +85,8 @@ def test_a_pass_measures_only_new_and_changed_directories(tmp_path: Path, monkey
     layout.make()
     unchanged, changed = (process(layout, ProcessRef("driver", "driver-1", number), number) for number in (1, 2))
     disk(monkeypatch, 0)
-    usage, calls, measured = cleanup._usage, [], {}
-    monkeypatch.setattr(cleanup, "_usage", lambda directory, launcher: calls.append(directory) or usage(directory, launcher))
+    usage, calls, measured = retention._usage, [], {}
+    monkeypatch.setattr(retention, "_usage", lambda directory, launcher: calls.append(directory) or usage(directory, launcher))
     free_space(layout, [], "", measured)
     before_ns = max(path.stat().st_ctime_ns for path in (changed, *changed.iterdir()))
     while changed.stat().st_ctime_ns <= before_ns:

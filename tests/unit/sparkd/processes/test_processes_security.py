@@ -17,8 +17,9 @@ from worker_harness import until
 from sparkd.config import files as config_files
 from sparkd.core.values import ApplicationDescription, DriverDescription, ProcessRef, ProcessReport
 from sparkd.http import rest
-from sparkd.processes import shuffle_files, shuffle_service
+from sparkd.processes import shuffle_service
 from sparkd.processes.active_process import ActiveProcess
+from sparkd.processes.disk import shuffle_files
 from sparkd.processes.files import Layout
 from sparkd.processes.launching.launch import LaunchError
 from sparkd.processes.prepare import Preparer

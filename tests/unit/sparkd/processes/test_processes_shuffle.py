@@ -20,11 +20,12 @@ from polling import DEADLINE_S
 
 from sparkd.config.loader import load_worker
 from sparkd.localcluster.spec import free_ports
-from sparkd.processes import shuffle_files, shuffle_service
+from sparkd.processes import shuffle_service
+from sparkd.processes.disk import shuffle_files
+from sparkd.processes.disk.shuffle_files import clean_after, directories, remove_unserved
 from sparkd.processes.files import Layout
 from sparkd.processes.launching import java
 from sparkd.processes.runs import ShimSpec
-from sparkd.processes.shuffle_files import clean_after, directories, remove_unserved
 from sparkd.processes.shuffle_service import ShuffleService
 from sparkd.processes.supervise import Exit
 from sparkd.rpc.spark import frames

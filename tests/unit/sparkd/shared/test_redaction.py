@@ -18,7 +18,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downlo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services import excerpt
 from sparkd import cli
 from sparkd.client import submit_defaults
-from sparkd.commands import submit
+from sparkd.commands.submit import command as submit
 from sparkd.config import files
 from sparkd.config.sources import gather
 from sparkd.coordination.inspect import hide

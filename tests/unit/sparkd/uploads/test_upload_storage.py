@@ -19,7 +19,7 @@ from counted_steps import steps
 from http_fakes import ME, WORKER, FakeMaster, master_settings
 
 from sparkd.client import Client, ClientError, Uploads
-from sparkd.commands import submit as submit_command
+from sparkd.commands.submit import command as submit_command
 from sparkd.core.events import KillDriver, SubmitDriver, WorkerRegistered
 from sparkd.core.states import MasterStatus, WorkerState
 from sparkd.core.uploads import needs_second_copy

@@ -13,8 +13,9 @@ from pathlib import Path
 import pytest
 from worker_harness import Master, Separate, ref, settings, shell, until, working
 
-from sparkd.processes import cleanup, identity, reclaim, scratch, shim
+from sparkd.processes import identity, shim
 from sparkd.processes.control_dir import where
+from sparkd.processes.disk import retention, scratch, staged_files_sweep
 from sparkd.processes.files import Origin, WorkDirError
 from sparkd.worker.daemon import Worker
 
@@ -85,13 +86,13 @@ async def test_job_directories_are_cleaned_up_after_the_identity_is_discarded(tm
     monkeypatch.setattr(socket, "gethostname", lambda: "other")
     async with working(given):
         second = await master.registered(2)
-        await until((layout.attempt(ref()) / reclaim.DONE).exists)
+        await until((layout.attempt(ref()) / staged_files_sweep.DONE).exists)
     await master.stop()
     assert second.worker.id != first.worker.id and not second.processes
     directory = layout.process(ref().owner, ref().number)
-    assert (directory / "result").exists() and [path.name for path in layout.attempt(ref()).iterdir()] == [reclaim.DONE]
-    assert cleanup.clean(layout, (), 60, time.time()) == 0
-    assert cleanup.clean(layout, (), 60, time.time() + 120) == 1
+    assert (directory / "result").exists() and [path.name for path in layout.attempt(ref()).iterdir()] == [staged_files_sweep.DONE]
+    assert retention.clean(layout, (), 60, time.time()) == 0
+    assert retention.clean(layout, (), 60, time.time() + 120) == 1
     assert not directory.parent.exists()
 
 

@@ -9,7 +9,7 @@ import pytest
 from worker_harness import Master, command, ref, settings, until, working
 
 from sparkd.core.values import DriverDescription
-from sparkd.processes import maintenance, shim, supervise
+from sparkd.processes import drain_file, shim, supervise
 
 #: The handler needs its child, as PySpark needs its JVM. The child records its own SIGTERM.
 PROGRAM = """
@@ -41,11 +41,11 @@ async def test_a_drain_moves_a_python_driver_within_its_own_grace_period(way, tm
         master.launch(python(tmp_path / "main.py", supervise=True, grace_s=600))
         master.launch(command("sleep", "600", retries=0), batch)
         await until((directory / "ready").exists)
-        maintenance.write_mode(worker._layout, "move")
+        drain_file.write_mode(worker._layout, "move")
         await master.report("RELAUNCHING")
         assert (directory / "child").read_text() == "None" and (directory / "terminated").exists()
         assert not worker._pool.active[batch].stop
-        maintenance.write_mode(worker._layout, "end")
+        drain_file.write_mode(worker._layout, "end")
         assert (await master.report("RELAUNCHING", batch)).evicted
     await master.stop()
 

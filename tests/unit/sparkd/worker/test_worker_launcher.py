@@ -13,8 +13,9 @@ import pytest
 from worker_harness import Master, command, ref, settings, shell, until, working
 
 from sparkd.core.values import DriverDescription, ProcessRef, ProcessReport
-from sparkd.processes import host_health, restart_policy, sampling, scratch
+from sparkd.processes import host_health, restart_policy, sampling
 from sparkd.processes.active_process import ActiveProcess
+from sparkd.processes.disk import scratch
 from sparkd.processes.launching import staging
 from sparkd.processes.supervise import Exit
 

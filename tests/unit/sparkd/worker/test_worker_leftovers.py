@@ -7,8 +7,8 @@ from worker_harness import Master, settings, shell, until, working
 
 from sparkd.commands.reset import reset_worker
 from sparkd.core.values import ProcessRef
-from sparkd.processes import scratch
 from sparkd.processes.control_dir import where
+from sparkd.processes.disk import scratch
 
 
 async def test_a_supervised_restart_gets_empty_scratch_and_keeps_its_working_files(tmp_path):

@@ -10,7 +10,8 @@ import pytest
 from fake_launcher import serving
 from worker_harness import Master, settings, shell, working
 
-from sparkd.processes import job_dirs, launcher_client, prefork, shim
+from sparkd.processes import launcher_client, prefork, shim
+from sparkd.processes.disk import job_dirs
 from sparkd.processes.runs import Run, ShimSpec, Unit
 
 #: Python has these names only if it was built with a C library newer than glibc 2.17, or with newer kernel headers.

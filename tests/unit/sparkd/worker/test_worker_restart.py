@@ -16,7 +16,7 @@ from worker_harness import Master, Separate, command, ref, settings, shell, unti
 
 from sparkd.core import codec
 from sparkd.core.values import DriverDescription, ProcessReport
-from sparkd.processes import supervise, upkeep
+from sparkd.processes import control_repair, supervise
 from sparkd.processes.control_dir import where
 from sparkd.processes.files import Lock, WorkDirError, write_private
 from sparkd.processes.journal import Journal, parse
@@ -220,7 +220,7 @@ def delete_launch(control: Path) -> None:
 async def test_exit_status_survives_moved_or_deleted_control_files(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, tidy: Callable[[Path], None]
 ) -> None:
-    monkeypatch.setattr(upkeep, "CHECK_INTERVAL_S", 0.02)
+    monkeypatch.setattr(control_repair, "CHECK_INTERVAL_S", 0.02)
     master, work = await Master().start(), tmp_path / "work/driver-1/1"
     layout = where(tmp_path / "work")
     async with working(settings(layout.root, master.port), "leave"):

@@ -12,7 +12,8 @@ from pathlib import Path
 import pytest
 from worker_harness import Master, settings, shell, until, working
 
-from sparkd.processes import job_dirs, job_files, leftovers, prefork, result_sync
+from sparkd.processes import job_files, prefork, result_sync
+from sparkd.processes.disk import job_dirs, staged_files
 from sparkd.processes.files import read_json
 from sparkd.processes.runs import DisconnectTimeout, Run, ShimSpec, Unit
 
@@ -214,5 +215,5 @@ def test_the_cleanup_replaces_the_record_of_uploads_durably(tmp_path, monkeypatc
     job_files.record_staged(tmp_path, tmp_path / "job")
     flushed = []
     monkeypatch.setattr(result_sync, "sync_path", lambda path: flushed.append((Path(path).name, (tmp_path / ".staged.json.tmp").exists())))
-    leftovers.remove("driver", str(tmp_path))
+    staged_files.remove("driver", str(tmp_path))
     assert flushed == [(".staged.json.tmp", True), (tmp_path.name, False)]

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from worker_harness import Master, command, ref, settings, shell, until, working
 
-from sparkd.processes import temporary
+from sparkd.processes.disk import temporary
 from sparkd.processes.files import Layout
 from sparkd.processes.launching import launch
 

@@ -9,13 +9,13 @@ import missing_pidfd
 import pytest
 from worker_harness import Master, ref, settings, shell, until, working
 
-from sparkd.processes import upkeep
+from sparkd.processes import control_repair
 
 
 @pytest.mark.parametrize("case", missing_pidfd.CASES)
 async def test_driver_is_monitored_repaired_and_killed_without_pidfd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, case: str) -> None:
     missing_pidfd.disable(monkeypatch, case)
-    monkeypatch.setattr(upkeep, "CHECK_INTERVAL_S", 0.02)
+    monkeypatch.setattr(control_repair, "CHECK_INTERVAL_S", 0.02)
     master = await Master().start()
     async with working(settings(tmp_path / "work", master.port)) as worker:
         await master.registered()

@@ -33,7 +33,7 @@ import scala.collection.Iterator;
 /**
  * Records the jars, files, archives and scratch directories that Spark creates for an executor. It never fails a task.
  *
- * The worker deletes them after the executor has terminated, and keeps the files that tasks wrote. leftovers.py describes the records.
+ * The worker deletes them after the executor has terminated, and keeps the files that tasks wrote. staged_files.py describes the records.
  */
 public class FetchedFiles implements SparkPlugin, ExecutorPlugin {
     private static final String FETCHED = ".sparkd-fetched";

@@ -10,8 +10,9 @@ from project_jobs import online as online
 
 from sparkd.client import ClientError, Uploads
 from sparkd.client.requirements import create_request
-from sparkd.commands import submit, submit_versions
 from sparkd.commands.common import UsageError
+from sparkd.commands.submit import command as submit
+from sparkd.commands.submit import versions as submit_versions
 from sparkd.core import installed_versions
 from sparkd.core.values import WorkerInfo
 from sparkd.http.descriptions import BadDescription, parse_description

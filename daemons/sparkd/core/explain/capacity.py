@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from . import explain_holders
-from .entities import OWN, Worker
-from .features import LABELS
-from .resources import Needs, Request, counted, covers, in_words
-from .state import ClusterState
-from .values import OR
+from ..entities import OWN, Worker
+from ..features import LABELS
+from ..resources import Needs, Request, counted, covers, in_words
+from ..state import ClusterState
+from ..values import OR
+from . import holders as explain_holders
 
 #: Maximum number of workers, applications or drivers that an explanation lists by name.
 NAMED = 5

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from pathlib import Path
 
-from ..client.rest import Client, ClientError, Refused
-from ..client.submit_defaults import ClusterDefaults
-from ..client.uploads import Uploads
-from ..config.precedence import SUBMISSION_SOURCE, inherit
-from ..shared.secret_keys import REDACTED, REDACTION_KEY, is_redacted, is_secret, matches_redaction, redact
-from .common import plain, print_json, report
+from ...client.rest import Client, ClientError, Refused
+from ...client.submit_defaults import ClusterDefaults
+from ...client.uploads import Uploads
+from ...config.precedence import SUBMISSION_SOURCE, inherit
+from ...shared.secret_keys import REDACTED, REDACTION_KEY, is_redacted, is_secret, matches_redaction, redact
+from ..common import plain, print_json, report
 
 
 class SkippedUploads(Uploads):
@@ -34,7 +34,7 @@ class SkippedUploads(Uploads):
         program: str = "",
     ) -> str:
         """Select the project's Python. Return a placeholder for its launcher, because the leader rejects an empty resource."""
-        from ..client.requirements import create_request
+        from ...client.requirements import create_request
 
         request = create_request(self._set_root(directory), requirements, extras, groups, program)
         try:

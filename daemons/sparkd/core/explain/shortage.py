@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from . import applications, explain_fit, explain_holders
-from .entities import Application, Driver
-from .resources import Request, request_of
-from .scheduling import admission
-from .state import ClusterState
-from .values import OR
+from .. import applications
+from ..entities import Application, Driver
+from ..resources import Request, request_of
+from ..scheduling import admission
+from ..state import ClusterState
+from ..values import OR
+from . import fit as explain_fit
+from . import holders as explain_holders
 
 #: A shorter wait is part of a normal start, for example while the previous job's executors exit.
 NORMAL_WAIT_MS = 10_000

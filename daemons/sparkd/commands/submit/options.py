@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Literal
 
-from ..core import job_options
-from ..core.values import DriverDescription
-from ..shared.versions import MINOR
-from .common import ConnectionOptions, UsageError
+from ...core import job_options
+from ...core.values import DriverDescription
+from ...shared.versions import MINOR
+from ..common import ConnectionOptions, UsageError
 
 
 @dataclass(frozen=True)

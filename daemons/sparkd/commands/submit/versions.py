@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ..client.job_versions import JobVersions, find_interpreter
-from ..client.submit_defaults import Properties
-from ..client.uploads import Uploads, query_cluster
-from .common import UsageError, create_client, report
-from .submit_options import SubmitOptions
+from ...client.job_versions import JobVersions, find_interpreter
+from ...client.submit_defaults import Properties
+from ...client.uploads import Uploads, query_cluster
+from ..common import UsageError, create_client, report
+from .options import SubmitOptions
 
 
 def request_versions(

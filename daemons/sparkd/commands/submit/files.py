@@ -8,10 +8,10 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from pathlib import Path
 
-from ..client.submit_defaults import is_uri
-from ..client.uploads import Uploads
-from .common import report
-from .submit_options import SubmitOptions
+from ...client.submit_defaults import is_uri
+from ...client.uploads import Uploads
+from ..common import report
+from .options import SubmitOptions
 
 
 def resolve_path(directory: str, path: str) -> str:

@@ -13,11 +13,11 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from ..core.values import ProcessRef
-from ..shared import disk_space
+from ...core.values import ProcessRef
+from ...shared import disk_space
+from ..files import Layout, read_json, write_private
 from . import job_dirs, scratch
-from .cleanup import measure_disk
-from .files import Layout, read_json, write_private
+from .retention import measure_disk
 
 log = logging.getLogger(__name__)
 

@@ -15,10 +15,10 @@ import struct
 from collections.abc import Sequence
 from pathlib import Path
 
-from ..rpc.spark import frames
-from ..settings import SparkAuth
+from ...rpc.spark import frames
+from ...settings import SparkAuth
+from ..runs import Unit
 from . import job_dirs
-from .runs import Unit
 
 log = logging.getLogger(__name__)
 
@@ -49,7 +49,7 @@ async def directories_of(port: int, app_id: str, executor: int, auth: SparkAuth 
         try:
             cipher = None
             if auth is not None:
-                from ..rpc.spark import handshake  # Imported lazily, because only authenticated connections need it.
+                from ...rpc.spark import handshake  # Imported lazily, because only authenticated connections need it.
 
                 # The service only answers queries about the application whose id was used in the handshake.
                 client = handshake.ClientHandshake(auth, app_id)

@@ -10,12 +10,12 @@ import secrets
 from collections.abc import Collection
 from pathlib import Path
 
-from ..core.values import ProcessRef
-from ..settings import WorkerSettings
-from ..shared.disk_space import FREE_BYTES
+from ...core.values import ProcessRef
+from ...settings import WorkerSettings
+from ...shared.disk_space import FREE_BYTES
+from ..files import Layout
+from ..host_health import disk_problem
 from . import job_dirs, scratch, trees
-from .files import Layout
-from .host_health import disk_problem
 
 log = logging.getLogger(__name__)
 

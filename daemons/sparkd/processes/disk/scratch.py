@@ -18,10 +18,10 @@ import tempfile
 from collections.abc import Container, Sequence
 from pathlib import Path
 
-from ..core.values import ProcessRef
-from ..settings import WorkerSettings
+from ...core.values import ProcessRef
+from ...settings import WorkerSettings
+from ..files import Layout, directory_name, owner_of, read_json, write_private
 from . import job_dirs, trees
-from .files import Layout, directory_name, owner_of, read_json, write_private
 
 log = logging.getLogger(__name__)
 

@@ -16,10 +16,10 @@ from operator import sub
 from pathlib import Path
 from typing import NamedTuple
 
-from ..core.values import ProcessRef
-from ..shared.disk_space import MINIMUM, RESERVE, Space, reserve
+from ...core.values import ProcessRef
+from ...shared.disk_space import MINIMUM, RESERVE, Space, reserve
+from ..files import Layout, owner_of
 from . import job_dirs, scratch, trees, working_files
-from .files import Layout, owner_of
 
 log = logging.getLogger(__name__)
 

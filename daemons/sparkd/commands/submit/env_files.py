@@ -8,9 +8,9 @@ import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from ..client.submit_defaults import Properties
-from ..shared.secret_keys import REDACTION_KEY
-from .common import UsageError, report
+from ...client.submit_defaults import Properties
+from ...shared.secret_keys import REDACTION_KEY
+from ..common import UsageError, report
 
 #: These variables describe the machine on which an environment file was written, and would break a job on a worker.
 HOST_VARIABLES = ("PATH", "JAVA_HOME", "SPARK_HOME", "SPARK_LOCAL_IP", "PYSPARK_PYTHON", "PYSPARK_DRIVER_PYTHON")
@@ -46,7 +46,7 @@ def _evaluate(value: str, written: str, variables: Mapping[str, str]) -> str:
 def _read(path: str) -> dict[str, str]:
     from dotenv.parser import parse_stream
 
-    from ..client.projects.documents import read_text
+    from ...client.projects.documents import read_text
 
     if not Path(path).exists():
         raise UsageError(f"--env-file {path}: there is no such file")

@@ -1,4 +1,4 @@
-"""Run leftovers.py once for each terminated process, also if the process ended before a crash, an upgrade or `sparkd reset-worker`."""
+"""Run staged_files.py once for each terminated process, also if the process ended before a crash, an upgrade or `sparkd reset-worker`."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from ..core.values import ProcessRef
-from . import control_dir, job_dirs, leftovers, scratch, temporary, trees, working_files
-from .files import Layout, owner_of
-from .launching import staging
-from .runs import Run, run_directories
+from ...core.values import ProcessRef
+from .. import control_dir
+from ..files import Layout, owner_of
+from ..launching import staging
+from ..runs import Run, run_directories
+from . import job_dirs, scratch, staged_files, temporary, trees, working_files
 
 log = logging.getLogger(__name__)
 
@@ -89,10 +90,10 @@ def _remove_leftovers(layout: Layout, ref: ProcessRef, launcher: str) -> None:
         paths = [str(path) for path in scratch.directories(layout, ref.owner)]
     arguments = (kind, str(directory.absolute()), *paths)
     if unit is None:
-        leftovers.remove(*arguments)
+        staged_files.remove(*arguments)
     elif any(directory.iterdir()):
-        program = f"import sys; sys.path.insert(0, sys.argv[1]); from {leftovers.__name__} import remove; remove(*sys.argv[2:])"
-        job_dirs.run_removal(unit, (sys.executable, "-I", "-S", "-Xutf8", "-c", program, str(Path(__file__).parents[2]), *arguments))
+        program = f"import sys; sys.path.insert(0, sys.argv[1]); from {staged_files.__name__} import remove; remove(*sys.argv[2:])"
+        job_dirs.run_removal(unit, (sys.executable, "-I", "-S", "-Xutf8", "-c", program, str(Path(__file__).parents[3]), *arguments))
 
 
 def _never_started(attempt: Path, logs: Path) -> bool:

@@ -23,10 +23,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextvars import ContextVar
 from pathlib import Path
 
-from . import launcher_client, trees
-from .files import Layout
-from .runs import Unit
-from .shim import LauncherError
+from .. import launcher_client
+from ..files import Layout
+from ..runs import Unit
+from ..shim import LauncherError
+from . import trees
 
 log = logging.getLogger(__name__)
 

@@ -20,8 +20,9 @@ import stat
 from collections.abc import Collection, Iterable
 from pathlib import Path
 
-from . import job_files, result_sync, trees, working_files
-from .job_files import INCOMPLETE
+from .. import job_files, result_sync
+from ..job_files import INCOMPLETE
+from . import trees, working_files
 
 FETCHED = ".sparkd-fetched"
 FETCHING = ".sparkd-fetching"

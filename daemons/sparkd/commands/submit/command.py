@@ -10,16 +10,18 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from ..client import submit_defaults
-from ..client.rest import Client, new_request_id
-from ..client.submit_defaults import ClusterDefaults, Properties
-from ..client.uploads import Uploads
-from . import dry_run, submit_parser, submit_schedule
-from .common import FAILED, UsageError, create_client, ignoring_closed_pipe, local_time, print_json, report
+from ...client import submit_defaults
+from ...client.rest import Client, new_request_id
+from ...client.submit_defaults import ClusterDefaults, Properties
+from ...client.uploads import Uploads
+from ..common import FAILED, UsageError, create_client, ignoring_closed_pipe, local_time, print_json, report
+from . import dry_run
+from . import parser as submit_parser
+from . import schedule as submit_schedule
+from .description import describe_driver, warn
+from .files import JobFiles, resolve_path
+from .options import SubmitOptions, validate_job_fields, validate_program, validate_project
 from .results import Results
-from .submit_description import describe_driver, warn
-from .submit_files import JobFiles, resolve_path
-from .submit_options import SubmitOptions, validate_job_fields, validate_program, validate_project
 
 
 def run(argv: list[str]) -> int:
@@ -100,7 +102,7 @@ def _submit(options: SubmitOptions, description: Mapping[str, object], uploads: 
     on_existing = _warn_existing if options.request_id else None  # Only this command's own retry can repeat a random id.
     new_client = partial(create_client, options.connection)
     if options.follow:
-        from .follow import follow
+        from ..follow import follow
 
         return follow(
             new_client,
@@ -124,7 +126,7 @@ def _submit(options: SubmitOptions, description: Mapping[str, object], uploads: 
 
 
 def _wait_for_result(client: Client, driver_id: str, request_id: str, results: Results, as_json: bool) -> int:
-    from .follow import wait
+    from ..follow import wait
 
     if not as_json:
         with ignoring_closed_pipe(sys.stdout):

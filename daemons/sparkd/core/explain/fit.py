@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from . import computed_executors, sizes
-from .entities import OWN, Application, Driver
-from .explain_capacity import list_versions
-from .features import LABELS
-from .resources import Request, in_words, times
-from .scheduling import fit
-from .scheduling.fit import IdleWorker, Job, Obstacle
-from .scheduling.queues import Size
-from .state import ClusterState
+from .. import computed_executors, sizes
+from ..entities import OWN, Application, Driver
+from ..features import LABELS
+from ..resources import Request, in_words, times
+from ..scheduling import fit
+from ..scheduling.fit import IdleWorker, Job, Obstacle
+from ..scheduling.queues import Size
+from ..state import ClusterState
+from .capacity import list_versions
 
 
 def problem(cluster: ClusterState, job: Job) -> str:

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass
 
-from . import applications, attempts
-from .entities import Application, Driver, Worker
-from .resources import Request, Shape, counted, covers, request_of
-from .scheduling import admission, deadlock
-from .scheduling.fit import Obstacle
-from .scheduling.queues import Size
-from .scheduling.reservations import CLAIMED, Purpose, Reservation, Tier
-from .state import ClusterState
-from .states import DriverState, WorkerState
-from .values import OR, Queue
+from .. import applications, attempts
+from ..entities import Application, Driver, Worker
+from ..resources import Request, Shape, counted, covers, request_of
+from ..scheduling import admission, deadlock
+from ..scheduling.fit import Obstacle
+from ..scheduling.queues import Size
+from ..scheduling.reservations import CLAIMED, Purpose, Reservation, Tier
+from ..state import ClusterState
+from ..states import DriverState, WorkerState
+from ..values import OR, Queue
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,16 +5,16 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from ..client import submit_defaults
-from ..client.submit_defaults import Properties
-from ..config.values import memory_mb
-from ..core.scheduling.queues import QUEUE_PROPERTY
-from ..shared.secret_keys import public_url
+from ...client import submit_defaults
+from ...client.submit_defaults import Properties
+from ...config.values import memory_mb
+from ...core.scheduling.queues import QUEUE_PROPERTY
+from ...shared.secret_keys import public_url
+from ..common import UsageError, report
 from . import env_files
-from .common import UsageError, report
-from .submit_files import JobFiles, resolve_path
-from .submit_options import FILE_OPTIONS, SubmitOptions
-from .submit_versions import request_versions
+from .files import JobFiles, resolve_path
+from .options import FILE_OPTIONS, SubmitOptions
+from .versions import request_versions
 
 
 def warn(text: str) -> None:

@@ -8,13 +8,13 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping
 
-from ..client.uploads import Uploads
-from ..core.schedules import name_problem
-from ..core.values import DriverDescription
-from .common import UsageError, create_client, plain, print_json, report
-from .schedule import describe_past_occurrences
-from .submit_description import warn
-from .submit_options import SubmitOptions
+from ...client.uploads import Uploads
+from ...core.schedules import name_problem
+from ...core.values import DriverDescription
+from ..common import UsageError, create_client, plain, print_json, report
+from ..schedule import describe_past_occurrences
+from .description import warn
+from .options import SubmitOptions
 
 NO_DISCONNECT_TIMEOUT = (
     "If the host of a run dies, that run is not repeated. To repeat it on another host, submit the schedule with --disconnect-timeout 2m."
@@ -22,14 +22,14 @@ NO_DISCONNECT_TIMEOUT = (
 
 
 def _expression_and_zone(options: SubmitOptions) -> tuple[str, str]:
-    from ..schedules import cron
+    from ...schedules import cron
 
     return cron.normalize(options.schedule or ""), cron.DEFAULT_ZONE if options.time_zone is None else options.time_zone
 
 
 def validate(options: SubmitOptions) -> None:
     """Raise UsageError for an invalid schedule, before anything is built or uploaded."""
-    from ..schedules import cron, rules
+    from ...schedules import cron, rules
 
     try:
         cron.validate(*_expression_and_zone(options), int(time.time()))
@@ -54,8 +54,8 @@ def validate(options: SubmitOptions) -> None:
 
 def show_dry_run(options: SubmitOptions) -> None:
     """Print the times of the next runs."""
-    from ..schedules import cron
-    from ..schedules.status import NEXT_TIMES
+    from ...schedules import cron
+    from ...schedules.status import NEXT_TIMES
 
     expression, zone = _expression_and_zone(options)
     times = [cron.local_time(zone, unix_s).isoformat() for unix_s in cron.next_times(expression, zone, int(time.time()), NEXT_TIMES)]

@@ -7,12 +7,12 @@ import shlex
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from ..config.values import memory_mb
-from ..core import job_options
-from ..core.scheduling.queues import QUEUE_PROPERTY
-from . import common
-from .common import ConnectionOptions, UsageError, count, seconds
-from .submit_options import EXECUTOR_OPTIONS, FILE_OPTIONS, PROPERTY_OPTIONS, TEXT_OPTIONS, PropertyOption, SubmitOptions
+from ...config.values import memory_mb
+from ...core import job_options
+from ...core.scheduling.queues import QUEUE_PROPERTY
+from .. import common
+from ..common import ConnectionOptions, UsageError, count, seconds
+from .options import EXECUTOR_OPTIONS, FILE_OPTIONS, PROPERTY_OPTIONS, TEXT_OPTIONS, PropertyOption, SubmitOptions
 
 USAGE = """sparkd submit [OPTIONS] --py FILE [-- ARGS]
        sparkd submit [OPTIONS] --project DIR -m MODULE [-- ARGS]

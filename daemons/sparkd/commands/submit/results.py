@@ -10,10 +10,10 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from ..client.rest import RELAY_TIMEOUT_S, Client, ClientError
-from ..client.submit_defaults import ClusterDefaults
-from .common import Failure, UsageError, create_client, plain, report
-from .submit_options import SubmitOptions
+from ...client.rest import RELAY_TIMEOUT_S, Client, ClientError
+from ...client.submit_defaults import ClusterDefaults
+from ..common import Failure, UsageError, create_client, plain, report
+from .options import SubmitOptions
 
 #: Python, Java, pandas and shells report a missing directory with these words.
 _MISSING_PATH = re.compile("No such file|NoSuchFile|non-?existent|does not exist")
@@ -31,7 +31,7 @@ class Results:
             if options.overwrite:
                 raise UsageError("--overwrite requires --output")
             return
-        from .fetch import targets_of
+        from ..fetch import targets_of
 
         if not (options.follow or options.wait or options.dry_run):
             raise UsageError("--output requires --follow or --wait, because the command fetches the files when the job has ended")
@@ -87,7 +87,7 @@ class Results:
                 self._report_files(client, row["id"], self.targets if succeeded else ())
 
     def _fetch_output(self, client: Client, driver_id: str) -> None:
-        from .fetch import download
+        from ..fetch import download
 
         try:
             download("submit", client, driver_id, self.targets, self._options.overwrite)
@@ -100,8 +100,8 @@ class Results:
 
     def _missing_directory_hint(self, client: Client, driver_id: str) -> str:
         """Return a remedy if the driver's stderr names an output directory that exists only on the client, or else ""."""
-        from ..client import logs
-        from ..client.projects.placeholders import find_placeholders
+        from ...client import logs
+        from ...client.projects.placeholders import find_placeholders
 
         names = [name for name, target in self.targets.items() if target.is_dir() and not find_placeholders(target)]
         if not names:
@@ -125,7 +125,7 @@ class Results:
         return shlex.join(["sparkd", "fetch", driver_id, *names, *options, *(["--overwrite"] if overwrite else [])])
 
     def _report_files(self, client: Client, driver_id: str, fetched: Iterable[str]) -> None:
-        from ..client.fetching import route
+        from ...client.fetching import route
 
         if (found := client.long_poll(route(driver_id), RELAY_TIMEOUT_S)) is None:  # A hung worker must not delay the exit further.
             return
@@ -140,7 +140,7 @@ class Results:
 
     def _can_fetch_in_place(self, names: list[str]) -> bool:
         """Return whether these paths can be fetched into the project without replacing local files or the job's --output."""
-        from .fetch import targets_of
+        from ..fetch import targets_of
 
         try:
             targets_of(names, self._options.directory, overwrite=False)

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from . import applications, crash_loop, explain_fit, explain_shortage, waiting
-from .entities import Application, Driver, Worker
-from .resources import Request, in_words, request_of
-from .scheduling import admission
-from .scheduling.fit import Obstacle
-from .scheduling.queues import Size
-from .scheduling.reservations import Reservation, Tier
-from .state import ClusterState
-from .values import Now
+from .. import applications, crash_loop
+from ..entities import Application, Driver, Worker
+from ..resources import Request, in_words, request_of
+from ..scheduling import admission
+from ..scheduling.fit import Obstacle
+from ..scheduling.queues import Size
+from ..scheduling.reservations import Reservation, Tier
+from ..state import ClusterState
+from ..values import Now
+from . import fit as explain_fit
+from . import shortage as explain_shortage
+from . import waiting
 
 DEADLOCK_PREVENTION_KEY = "spark.sparkd.deadlockPrevention.enabled"
 #: Maximum number of deadlocked drivers, or of reservations, that an explanation lists by id.

@@ -10,18 +10,20 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Protocol, TypeVar
 
-from . import applications, attempts, backoff, explain_sharing, waiting
-from . import resources as custom
-from .entities import Application, Driver, Worker
-from .explain_capacity import NAMED, TITLE_LENGTH, explain_capacity
-from .resources import Addresses, Amounts
-from .scheduling.fit import Obstacle
-from .scheduling.scheduler import limit
-from .state import ClusterState
-from .states import ApplicationState, DriverState, ExecutorState, WorkerState
-from .transitions import Step
-from .uploads import WAITING
-from .values import Now, exit_status
+from .. import applications, attempts, backoff
+from .. import resources as custom
+from ..entities import Application, Driver, Worker
+from ..resources import Addresses, Amounts
+from ..scheduling.fit import Obstacle
+from ..scheduling.scheduler import limit
+from ..state import ClusterState
+from ..states import ApplicationState, DriverState, ExecutorState, WorkerState
+from ..transitions import Step
+from ..uploads import WAITING
+from ..values import Now, exit_status
+from . import sharing as explain_sharing
+from . import waiting
+from .capacity import NAMED, TITLE_LENGTH, explain_capacity
 
 #: The rows of the /json/ response are normally built one at a time while the response is sent, so they can differ from its totals. If there
 #: are at most this many active drivers or applications, their rows are built immediately and match the totals.

@@ -6,11 +6,11 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 
-from .entities import Application, Driver, Worker
-from .resources import Needs
-from .scheduling.queues import ZERO, Size
-from .state import ClusterState
-from .submitter import NAME_LENGTH, user_of_driver
+from ..entities import Application, Driver, Worker
+from ..resources import Needs
+from ..scheduling.queues import ZERO, Size
+from ..state import ClusterState
+from ..submitter import NAME_LENGTH, user_of_driver
 
 #: Maximum number of jobs that are listed by name.
 NAMED_JOBS = 3

@@ -1,0 +1,1 @@
+"""`sparkd submit`: its options, its files, and the description that it sends."""
