@@ -163,7 +163,7 @@ SEQUENCES := 1000
 .PHONY: differential
 differential: tools-check-java ## Compare Apache's Master with sparkd's core on 1,000 random event sequences (about 6 minutes)
 	@$(stage) "Differential test-" env SPARKD_FIRST_SEED=$(SEED) SPARKD_DIFFERENTIAL=$(SEQUENCES) \
-	  pytest -q tests/integration/sparkd/test_differential.py
+	  pytest -q tests/integration/apache/test_differential.py
 
 ##@ Playbook and deployment tests
 
@@ -236,7 +236,7 @@ slow: downloads $(integration_tools) ## Run the slow playbook and integration te
 	@$(stage) "Slow integration tests-" pytest -v $(slowest) -m "slow and not interop" tests/integration
 
 # These files contain the tests that run on several Spark versions, and the tests that `make integration` skips.
-interop_tests = $(sort $(wildcard tests/integration/sparkd/test_spark_*.py) $(shell grep -rl mark.interop tests/integration --include='test_*.py'))
+interop_tests = $(sort $(wildcard tests/integration/*/test_spark_*.py) $(shell grep -rl mark.interop tests/integration --include='test_*.py'))
 .PHONY: interop
 interop: tools-check-java-browser-haproxy-connectors ## Run applications of all tested Spark versions on sparkd: make interop INTEROP='-k shell'
 	@$(stage) "Interoperability-" scripts/spark-homes pytest $(INTEROP) $(interop_tests)

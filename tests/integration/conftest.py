@@ -16,6 +16,7 @@ import live_files
 import pytest
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
+sys.path.insert(0, str(Path(__file__).resolve().parent / "helpers"))
 
 from ensemble import Ensemble, find_jars
 

@@ -11,7 +11,7 @@ from data_servers import CACHE
 from labs import ROOT, Lab
 
 # The scenarios also use the helpers of the integration tests.
-sys.path += [str(ROOT / "tests/integration"), str(ROOT / "tests/integration/sparkd")]
+sys.path += [str(ROOT / "tests/integration"), str(ROOT / "tests/integration/helpers")]
 
 STATE_DIRECTORY = ROOT / ".cache/lab"
 #: The timeout of a scenario's first test includes the deployment.

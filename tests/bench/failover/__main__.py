@@ -30,7 +30,7 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent.parent
-TEST_FOLDERS = ("", "integration", "integration/sparkd", "simulation", "unit", "unit/sparkd")
+TEST_FOLDERS = ("", "integration", "integration/helpers", "simulation", "unit", "unit/sparkd")
 for folder in (*(ROOT / "tests" / name for name in TEST_FOLDERS), ROOT / "daemons", ROOT / "collections", HERE):
     sys.path.insert(0, str(folder))
 # The editable installation in .venv would supply the modules that an earlier commit lacks.

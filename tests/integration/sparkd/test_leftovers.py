@@ -8,11 +8,11 @@ import socket
 import subprocess
 import sys
 import zipfile
-from pathlib import Path
 
 import live_files
 import pytest
 from deployed_worker import scratch_dir
+from helper_files import HELPERS
 from polling import is_running, until
 from project_jobs import run, tree
 from pyspark_apps import spark_home
@@ -57,7 +57,7 @@ def test_jobs_unpack_ten_times_the_size_of_a_shared_disk(tmp_path):
     project.mkdir()
     mount = [*UNSHARE, "sh", "-c", 'mount -t tmpfs -o size=192m none "$0" && exec "$@"', disk]
     environ = {**os.environ, "XDG_CACHE_HOME": str(tmp_path / "cache")}
-    run(*mount, sys.executable, Path(__file__).with_name("small_disk_jobs.py"), disk, project, env=environ)
+    run(*mount, sys.executable, HELPERS / "small_disk_jobs.py", disk, project, env=environ)
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""Compares REST responses with those recorded from Spark 4.3.0 (fixtures/rest, written by tests/integration/sparkd/record_rest.py)."""
+"""Compares REST responses with those recorded from Spark 4.3.0 (fixtures/rest, written by tests/integration/helpers/record_rest.py)."""
 
 from __future__ import annotations
 

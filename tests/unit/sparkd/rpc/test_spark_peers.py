@@ -1,6 +1,6 @@
 """Drivers and workers that use only Spark's RPC see the same behavior from sparkd masters as from Apache's Master.
 
-tests/integration/sparkd/test_spark_peers_apache.py runs the same fakes against Apache's Master.
+tests/integration/apache/test_spark_peers_apache.py runs the same fakes against Apache's Master.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Every stream recorded from a real Spark can be decoded, and is encoded again as Spark would encode it.
 
-tests/integration/sparkd/capture_rpc.py made the recordings, except those of 3.5.6 and 4.0.1. Ids, ports and times differ between
+tests/integration/helpers/capture_rpc.py made the recordings, except those of 3.5.6 and 4.0.1. Ids, ports and times differ between
 recordings, so the tests normalize them.
 """
 

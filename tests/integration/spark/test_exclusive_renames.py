@@ -3,10 +3,10 @@
 import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import file_server
 import pytest
+from helper_files import HELPERS
 from spark_programs import MARGIN_S, home_of
 
 from sparkd.shared import writes_jar
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.gate
 def class_path(request, tmp_path_factory):
     classes = tmp_path_factory.mktemp("classes")
     jars = f"{home_of(request.param)}/jars/*"
-    subprocess.run(["javac", "-proc:none", "-cp", jars, "-d", classes, Path(__file__).with_name("CommitVersion.java")], check=True)
+    subprocess.run(["javac", "-proc:none", "-cp", jars, "-d", classes, HELPERS / "CommitVersion.java"], check=True)
     return f"{classes}:{jars}:{writes_jar.PATH}"
 
 

@@ -17,6 +17,7 @@ from async_polling import until
 from coordination_suite import *  # noqa: F403
 from coordination_suite import EngineHarness, Master, contents, refuses
 from ensemble import Ensemble
+from helper_files import HELPERS
 from polling import DEADLINE_S
 from stored_records import STORED, check
 from zookeeper_harness import ZookeeperHarness
@@ -30,7 +31,7 @@ from sparkd.settings import RecoverySettings
 
 pytestmark = pytest.mark.lease
 
-CHILD = Path(__file__).resolve().parent / "coordination_child.py"
+CHILD = HELPERS / "coordination_child.py"
 
 
 @pytest.fixture

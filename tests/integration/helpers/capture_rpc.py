@@ -1,6 +1,6 @@
 """Record the messages of a real Spark's standalone protocol, one of each kind, for tests/unit/sparkd/test_spark_recorded.py.
 
-    PYTHONPATH=tests/integration:daemons .venv/bin/python tests/integration/sparkd/capture_rpc.py --spark-home DIR [--out DIR]
+    PYTHONPATH=tests/integration:daemons .venv/bin/python tests/integration/helpers/capture_rpc.py --spark-home DIR [--out DIR]
 
 DIR is a complete distribution (bin, jars, python). Everything runs on loopback and under /tmp/spark, so that no other path appears in a
 stream. The script starts an Apache Master with FILESYSTEM recovery, and a Worker and applications that connect through a recording proxy.

@@ -10,13 +10,14 @@ from pathlib import Path
 from random import Random
 
 import pytest
+from helper_files import HELPERS
 from java_described import described
 
 from sparkd.rpc.java.graph import Block, ClassData, ClassDesc, Field, JavaArray, JavaClass, JavaEnum, JavaObject, Node
 from sparkd.rpc.java.reader import read
 from sparkd.rpc.java.writer import write
 
-SOURCE = Path(__file__).with_name("JavaPeer.java")
+SOURCE = HELPERS / "JavaPeer.java"
 
 NUMBER = ClassDesc("java.lang.Number", -8742448824652078965, 2)
 INTEGER = ClassDesc("java.lang.Integer", 1360826667806852920, 2, (Field("I", "value"),), NUMBER)

@@ -5,10 +5,10 @@ import json
 import os
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 from data_servers import NO_METADATA, block, recipes, seaweedfs
+from helper_files import HELPERS
 from local_path_jobs import OPTIONS
 from s3_jobs import APPENDED, append_twice, install
 
@@ -34,7 +34,7 @@ def test_a_job_without_any_s3_settings_uses_the_clusters_buckets_and_its_own(tmp
         assert "Java's trust store" in found.problems[0]
         assert s3.objects("lake") == s3.objects("logs") == []
 
-        s3.write("lake/data/job.py", Path(__file__).with_name("s3_job.py").read_text())
+        s3.write("lake/data/job.py", (HELPERS / "s3_job.py").read_text())
         (tmp_path / "keys").write_text(block("S3", "properties", zip(("ACCESS_KEY", "SECRET_KEY"), s3.keys["ada"], strict=True)))
         defaults = files.properties((tmp_path / "conf/spark-defaults.conf").read_text())
         del defaults["spark.master"]

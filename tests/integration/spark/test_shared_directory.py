@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from helper_files import HELPERS
 from local_path_jobs import OPTIONS, submit
 from pyspark_apps import environment
 from s3_jobs import APPENDED
@@ -20,7 +21,6 @@ from sparkd.shared import writes_jar
 
 all_versions = pytest.mark.parametrize("line", [pytest.param("4.3", marks=pytest.mark.gate), pytest.param("3.5", marks=pytest.mark.slow)])
 
-HERE = Path(__file__).parent
 ROWS = list(range(1000))
 DAY_S = 24 * 3600
 #: The tasks mostly sleep, so a worker can offer more cores than the machine has.
@@ -55,7 +55,7 @@ def cluster_of(directory, line, **options):
 
 @all_versions
 def test_retried_overlapping_and_overwriting_writes_keep_every_row_once(tmp_path, line):
-    program = {"main.py": (HERE / "shared_directory_job.py").read_text()}
+    program = {"main.py": (HELPERS / "shared_directory_job.py").read_text()}
     with cluster_of(tmp_path, line, workers=2) as cluster:
         tables = cluster.shared
         for name, age_days in (("_temporary/0", 8), ("_temporary-committing-1", 8), (".spark-staging-a", 8), ("_temporary/2", 6)):
@@ -99,7 +99,7 @@ def test_two_client_mode_applications_with_their_own_jars_keep_all_rows(tmp_path
     environ = writes_jar.add_to(environment(home_of(line), tmp_path / "conf"))
     with cluster_of(tmp_path, line, workers=1) as cluster:
         command = [home_of(line) / "bin/spark-submit", "--master", cluster.master_url, "--total-executor-cores", "1", *OPTIONS]
-        command += ["--jars", own_jar, "--driver-class-path", own_jar, HERE / "appends_job.py", cluster.shared / "table", tmp_path]
+        command += ["--jars", own_jar, "--driver-class-path", own_jar, HELPERS / "appends_job.py", cluster.shared / "table", tmp_path]
         append_twice({"long": command, "short": command}, tmp_path, env=environ)
     assert ids(cluster.shared / "table") == APPENDED
     assert not (cluster.shared / "table/_temporary").exists()
@@ -110,7 +110,7 @@ def test_two_accounts_append_to_a_group_writable_table(other_users, line):
     group, accounts = 61000, {"long": 61001, "short": 61002}
     root = other_users.directory
     subprocess.run(["sh", "-c", 'cp -al "$0" "$1" || cp -aT "$0" "$1"', home_of(line), root / "spark"], check=True)
-    for file in (writes_jar.PATH, HERE / "appends_job.py"):
+    for file in (writes_jar.PATH, HELPERS / "appends_job.py"):
         shutil.copy(file, root)
     for name, mode in (("table", 0o2770), ("scratch", 0o1777)):
         (root / name).mkdir()

@@ -6,11 +6,11 @@ import os
 import socket
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 from async_polling import until
 from ensemble import Ensemble
+from helper_files import HELPERS
 from zookeeper_harness import Proxy
 
 from sparkd.coordination import lease
@@ -18,8 +18,7 @@ from sparkd.util.clock import boot_s
 
 pytestmark = pytest.mark.lease
 
-HERE = Path(__file__).resolve().parent
-ROOT = HERE.parents[2]
+ROOT = HELPERS.parents[2]
 OLD_RELEASE = "96581d25"
 #: These values exceed the recommended values, so that a busy machine does not make renewals late.
 SESSION_S = 20.0
@@ -83,7 +82,7 @@ async def running_engine(checkout, servers, directory):
         closed_port.bind(("127.0.0.1", 0))
         port = closed_port.getsockname()[1]
         arguments = [connect, f"/{directory.name}", SESSION_S, directory / f"{port}.json", port, SHORT_S if checkout == ROOT else ""]
-        command = map(str, [sys.executable, HERE / "coordination_child.py", *arguments])
+        command = map(str, [sys.executable, HELPERS / "coordination_child.py", *arguments])
         environment = os.environ | {"PYTHONPATH": str(checkout / "daemons")}
         process = await asyncio.create_subprocess_exec(*command, env=environment, stdout=subprocess.PIPE)
         reading = asyncio.create_task(engine.read(process.stdout))

@@ -2,13 +2,13 @@
 
 import socket
 import subprocess
-from pathlib import Path
 
 import pytest
+from helper_files import HELPERS
 from masters import AGENT_OPTION
 from spark_programs import LINES, MARGIN_S, home_of
 
-PROGRAM = Path(__file__).with_name("OpensSession.java")
+PROGRAM = HELPERS / "OpensSession.java"
 
 
 @pytest.fixture

@@ -1,6 +1,6 @@
 """Record the responses of real Apache Masters, for tests/unit/sparkd/test_http_rest_recorded.py.
 
-    PYTHONPATH=tests/integration:daemons .venv/bin/python tests/integration/sparkd/record_rest.py --spark-home DIR
+    PYTHONPATH=tests/integration:daemons .venv/bin/python tests/integration/helpers/record_rest.py --spark-home DIR
 
 DIR is a complete distribution (bin, jars). The script starts a ZooKeeper server, a leader, a standby and later a Worker on loopback.
 It sends the requests in ALIVE and STANDBY, and writes name, method, path, request, status and body to fixtures/rest/*.json.

@@ -5,12 +5,12 @@ import os
 import re
 import socket
 import subprocess
-from pathlib import Path
 
 import interop_auth
 import jinja2
 import pytest
 from computed_defaults import portable_defaults
+from helper_files import HELPERS
 from project import ROOT
 from pyspark_apps import JAVA, environment
 from spark_programs import MARGIN_S, home_of
@@ -198,7 +198,7 @@ def test_a_checkpoint_survives_the_drain_of_a_sessions_only_executor(tmp_path, h
 @pytest.mark.interop
 def test_a_block_survives_the_release_of_the_executor_that_is_receiving_it(tmp_path, home, connection):
     classes = str(tmp_path / "classes")
-    run(["javac", "-proc:none", "-cp", f"{home}/jars/*", "-d", classes, Path(__file__).with_name("LateBlock.java")], tmp_path, None)
+    run(["javac", "-proc:none", "-cp", f"{home}/jars/*", "-d", classes, HELPERS / "LateBlock.java"], tmp_path, None)
     properties = portable_defaults(2, 6) | connection | {"spark.dynamicAllocation.enabled": "false", "spark.locality.wait": "1h"}
     properties |= {"spark.driver.extraClassPath": classes, "spark.executor.extraClassPath": classes}
     argv = [home / "bin/spark-submit", "--class", "LateBlock", "spark-internal", tmp_path / "receiver"]

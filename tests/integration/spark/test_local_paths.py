@@ -6,15 +6,14 @@ import re
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pytest
+from helper_files import HELPERS
 from local_path_jobs import submit
 from polling import until
 from spark_programs import MARGIN_S, home_of
 from unshared_cluster import UnsharedCluster
 
-HERE = Path(__file__).parent
 WRITES = ("parquet", "append", "leftover", "partitioned", "dynamic", "algorithm 2", "rdd", "rdd with a factory", "stream")
 
 
@@ -25,7 +24,7 @@ def cluster_of(directory, line, **options):
 
 def variables_of_release(commit, directory):
     """Return the environment variables with which a worker runs the daemons of an earlier release."""
-    archive = subprocess.run(["git", "archive", commit, "daemons"], cwd=HERE.parents[2], capture_output=True)
+    archive = subprocess.run(["git", "archive", commit, "daemons"], cwd=HELPERS.parents[2], capture_output=True)
     if archive.returncode:
         pytest.skip(f"the clone lacks the commit {commit}: run git fetch --unshallow")
     subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
@@ -56,7 +55,7 @@ def submit_to_first_worker(cluster, files, *arguments):
 def test_reads_work_and_writes_deliver_all_rows_or_fail(tmp_path, line, executors):
     # The executors of 0.6.0 lack the classes with which the driver commits.
     variables = {"worker-2": variables_of_release("a0cfde24", tmp_path)} if executors == "0.6.0" else {}
-    files = {"main.py": (HERE / "local_paths_job.py").read_text(), "module.py": "NAME = 'a '", "stdout": "project file"}
+    files = {"main.py": (HELPERS / "local_paths_job.py").read_text(), "module.py": "NAME = 'a '", "stdout": "project file"}
     files |= {"my data/sales.csv": "city\n" + "Oslo\n" * 200, "early.txt": "early", "late.txt": "uploaded", "my data/late.txt": "added"}
     files |= {f"days/day={day}/a": str(day) for day in range(40)}
     with cluster_of(tmp_path, line, workers=2, variables=variables) as cluster:
