@@ -25,7 +25,7 @@
   gather_facts: false
   tasks:
     - name: Query the masters
-      ansible.builtin.import_role: {name: spark_master, tasks_from: look, rolespec_validate: false}
+      ansible.builtin.import_role: {name: spark_master, tasks_from: check_drivers, rolespec_validate: false}
 
 # Ansible reports an earlier host failure only to plays that match the failed host. Each play below therefore matches all master and
 # ZooKeeper hosts. If one of these hosts has failed, the play restarts nothing.

@@ -32,7 +32,7 @@
     - name: Validate the backup and the store
       ansible.builtin.include_role:
         name: restore
-        tasks_from: look
+        tasks_from: check_restorable
 
 # The restored records do not contain the applications of these servers.
 - name: Stop the Connect servers

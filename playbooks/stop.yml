@@ -16,7 +16,7 @@
   gather_facts: false
   tasks:
     - name: Query the masters
-      ansible.builtin.import_role: {name: spark_master, tasks_from: look, rolespec_validate: false}
+      ansible.builtin.import_role: {name: spark_master, tasks_from: check_drivers, rolespec_validate: false}
 
 - name: Stop the Connect servers
   hosts: spark_connect

@@ -49,7 +49,7 @@
         __drill_steps: {}
 
     - name: Plan the drill again
-      ansible.builtin.include_tasks: look.yml
+      ansible.builtin.include_tasks: check_cluster.yml
 
     - name: Fail if the leaders are still misplaced after three rounds
       ansible.builtin.assert:

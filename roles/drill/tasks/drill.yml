@@ -23,7 +23,7 @@
       vars: {drill_leftovers: true, drill_load_left: "{{ _drill_load_of_before }}"}
 
     - name: Check the cluster and plan the drill
-      ansible.builtin.include_tasks: look.yml
+      ansible.builtin.include_tasks: check_cluster.yml
 
     - name: Move leadership to where the drill needs it
       when: _drill_go and __drill_plan.plan.arrange | length > 0

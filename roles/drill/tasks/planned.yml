@@ -6,7 +6,7 @@
   vars: {drill_leftovers: true, drill_load_left: {}}
 
 - name: Check that a standby can take over
-  ansible.builtin.include_tasks: look.yml
+  ansible.builtin.include_tasks: check_cluster.yml
 
 - name: Add the observer host to drill_seat
   ansible.builtin.add_host:

@@ -10,7 +10,7 @@
 
 - name: Determine which workers would restart
   when: inventory_hostname in __preflight_verdict.fragile
-  ansible.builtin.include_role: {name: spark_worker, tasks_from: look, apply: *check}
+  ansible.builtin.include_role: {name: spark_worker, tasks_from: check_restart, apply: *check}
 
 - name: Verify that no application would lose executors
   preflight_restarts:

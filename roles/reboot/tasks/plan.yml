@@ -4,7 +4,7 @@
 
 - name: Verify that a change of leader would lose no drivers
   when: cluster_is_master
-  ansible.builtin.import_role: {name: spark_master, tasks_from: look, rolespec_validate: false}
+  ansible.builtin.import_role: {name: spark_master, tasks_from: check_drivers, rolespec_validate: false}
 
 # This task also registers the service plan, from which reboot.yml reads the number of workers per batch.
 - name: Verify that rebooting Apache's workers would lose no work

@@ -59,7 +59,9 @@ argument_specs:
     short_description: Stop the masters and workers of the other daemon implementation on all hosts
     description: Fails before anything is stopped if an Apache leader lists active drivers, unless accept_driver_loss is set.
     options: *options
-  look:
+  check_drivers:
     short_description: Probe the masters, and fail if a change of leader would lose drivers
     description: Registers __spark_master on each host. Fails the run if the leader lists active drivers, unless accept_driver_loss is set.
     options: *options
+  look:
+    short_description: The former name of check_drivers

@@ -1,9 +1,9 @@
 ---
 # Records are not copied to the new state store, so queued drivers and schedules would be lost.
 - name: Verify that the leader lists no drivers
-  ansible.builtin.import_tasks: look.yml
+  ansible.builtin.import_tasks: check_drivers.yml
   vars:
-    # look.yml checks for drivers when the next master is Apache's. Moving the state store also loses drivers, so force that check.
+    # check_drivers.yml applies when the next master is Apache's. Moving the state store also loses drivers, so force that check.
     _spark_master_next: apache
 
 - name: Verify that the leader lists no schedules

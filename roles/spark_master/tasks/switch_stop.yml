@@ -17,7 +17,7 @@
   ansible.builtin.include_role: {name: migrate, tasks_from: guard}
 
 - name: Verify that the leader lists no drivers
-  ansible.builtin.import_tasks: look.yml
+  ansible.builtin.import_tasks: check_drivers.yml
   vars:
     # In check mode, the previous task does not wait for drivers to finish. Accept active drivers here if a real run would have waited.
     _spark_master_accepts: >-

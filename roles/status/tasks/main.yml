@@ -1,4 +1,4 @@
 ---
 - name: Check the cluster's health
-  ansible.builtin.import_tasks: look.yml
+  ansible.builtin.import_tasks: probe.yml
   tags: [status_run]

@@ -2,7 +2,7 @@
 # Apache's leading Master exits when its ZooKeeper server stops. The resulting change of leader can lose drivers.
 - name: Check the masters for drivers that would be lost
   when: cluster_is_master and spark_recovery_mode == 'ZOOKEEPER'
-  ansible.builtin.include_role: {name: spark_master, tasks_from: look, rolespec_validate: false}
+  ansible.builtin.include_role: {name: spark_master, tasks_from: check_drivers, rolespec_validate: false}
   vars:
     # Check mode stops no server. Do not fail here in that mode; the next task prints a warning instead.
     _spark_master_accepts: "{{ ansible_check_mode or cluster_option.accept_driver_loss }}"

@@ -20,7 +20,7 @@ def test_the_report_names_an_operator_account(separate: bool, account: str) -> N
     assert environment.from_string(role["_restore_driver_report"]).render(values, _restore_operator=operator) == account
 
 
-@pytest.mark.parametrize("file", ["look.yml", "report.yml"])
+@pytest.mark.parametrize("file", ["check_restorable.yml", "report.yml"])
 def test_the_plan_and_the_report_include_missing_uploads(file: str) -> None:
     tasks, environment = yaml.safe_load((VARIABLES.parents[1] / "tasks" / file).read_text()), NativeEnvironment()
     environment.filters["spark_ha.standalone.runnable"] = str

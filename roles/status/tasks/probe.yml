@@ -63,7 +63,7 @@
 
 - name: Repeat the check if the cluster needs more time
   ansible.builtin.include_tasks:
-    file: "{{ 'look.yml' if __status_report.again else 'done.yml' }}"
+    file: "{{ 'probe.yml' if __status_report.again else 'done.yml' }}"
     apply: {tags: [status_run]}
   vars:
     _status_started: "{{ __status_report.started }}"
