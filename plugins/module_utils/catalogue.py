@@ -1,6 +1,7 @@
 """The service catalogue: one declaration for each service that the roles deploy. No I/O.
 
-Python code imports this module. Plays and roles read it through the lookup `catalogue`. See "Add a service" in docs/development.md.
+Python code imports this module. Plays and roles read it through the lookup `catalogue`.
+See "Add a service" in docs/contributing/extending.md.
 """
 
 from __future__ import annotations
@@ -38,10 +39,13 @@ class Service:
     title: str
     group: str
     role: str
+    prefix: str  # The variables with this prefix concern only the service's hosts.
     units: Mapping[str, Callable[[Get], Any]]  # The main unit is first. Each unit has the condition under which a host runs it.
     ports: Sequence[Port]
     health: Callable[[Get], dict[str, Any]]  # The option `health` of the modules service_probe and service_turn.
     stop_order: int  # On one host, services stop in ascending order and start in descending order.
+    heap: str = ""  # The variable with the JVM's heap size, which a worker on the same host does not offer to jobs.
+    native_memory: bool = True  # The worker also reserves the JVM's overhead.
     elected: bool = False  # The members restart one at a time after a safety check, instead of in batches.
     application: bool = False  # The service is a Spark application, so it stops before the security settings change.
     data: Sequence[str] = ()  # The variables that name the service's own data directories.
@@ -87,6 +91,7 @@ ZOOKEEPER = Service(
     title="ZooKeeper server",
     group="zookeeper",
     role="zookeeper",
+    prefix="zookeeper_",
     units={"zookeeper.service": _always},
     ports=(
         Port(
@@ -117,6 +122,8 @@ ZOOKEEPER = Service(
     ),
     health=lambda get: {"kind": "zookeeper", "port": get("zookeeper_client_port"), "running_config": "/run/zookeeper/zoo.cfg"},
     stop_order=60,
+    heap="zookeeper_heap",
+    native_memory=False,
     elected=True,
     data=("zookeeper_data_dir", "zookeeper_data_log_dir"),
 )
@@ -125,6 +132,7 @@ MASTER = Service(
     title="master",
     group="spark_masters",
     role="spark_master",
+    prefix="spark_master_",
     units={"spark-master.service": _always, "spark-latchkeeper.service": lambda get: get("spark_daemons") != "sparkd"},
     ports=(
         Port("spark_master_port", "the master", "workers and applications", status_key="master", sources="spark", failover=True),
@@ -141,6 +149,7 @@ WORKER = Service(
     title="worker",
     group="spark_workers",
     role="spark_worker",
+    prefix="spark_worker_",
     units={"spark-worker.service": _always},
     ports=(
         Port("spark_worker_port", "the worker", "Apache masters and the executors of Apache workers; none with sparkd"),
@@ -156,6 +165,7 @@ AUXILIARY = (
         title="shuffle service",
         group="spark_workers",
         role="spark_shuffle",
+        prefix="spark_shuffle_",
         units={"spark-shuffle.service": lambda get: get("spark_daemons") == "sparkd" and as_bool(get("spark_shuffle_service"))},
         ports=[
             Port(
@@ -169,6 +179,8 @@ AUXILIARY = (
         ],
         health=lambda get: {"kind": "port", "port": get("spark_shuffle_port")},
         stop_order=40,
+        heap="spark_shuffle_memory",
+        native_memory=False,
         restart_effect="Executors retry their reads of shuffle data during a restart.",
     ),
     Service(
@@ -176,6 +188,7 @@ AUXILIARY = (
         title="history server",
         group="spark_history",
         role="spark_history",
+        prefix="spark_history_",
         units={"spark-history.service": _always},
         ports=[
             Port(
@@ -188,6 +201,7 @@ AUXILIARY = (
         ],
         health=_check("port", "spark_history_port"),
         stop_order=20,
+        heap="spark_history_memory",
         restart_effect="The history server is unavailable during a restart.",
         conf_files={"history.opts": "spark_history_properties"},
     ),
@@ -196,6 +210,7 @@ AUXILIARY = (
         title="Connect server",
         group="spark_connect",
         role="spark_connect",
+        prefix="spark_connect_",
         units={"spark-connect.service": _always, "spark-connect-tls.service": lambda get: as_bool(get("cluster_secure"))},
         ports=(
             Port("spark_connect_port", "the Connect server", "Spark Connect clients, through the load balancer", status_key="connect"),
@@ -203,6 +218,7 @@ AUXILIARY = (
         ),
         health=lambda get: {**get("cluster_connect_check"), "kind": "connect"},
         stop_order=10,
+        heap="spark_connect_memory",
         restart_effect="A restart ends all Connect sessions of this server, with their queries and streams.",
         application=True,
         conf_files=dict.fromkeys(("connect.conf", "connect.env", "connect-tls.cfg"), "the variables of the spark_connect role"),

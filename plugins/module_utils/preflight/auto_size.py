@@ -79,20 +79,12 @@ def request(inventory: Inventory, host: str) -> AutoSizeRequest | None:
 
 
 def _services_mb(inventory: Inventory, host: str) -> int:
-    def heap_mb(variable: str) -> int:
-        return int(parse_mb(str(inventory.get(host, variable)), "b"))
-
-    total_mb = 0
-    if host in inventory.members("spark_masters"):
-        total_mb += MASTER_MB
-    if host in inventory.ensemble():
-        total_mb += heap_mb("zookeeper_heap")
-    if as_bool(inventory.get(host, "spark_shuffle_service")):
-        total_mb += heap_mb("spark_shuffle_memory")
-    if host in inventory.members("spark_history"):
-        total_mb += heap_mb("spark_history_memory") + JVM_OVERHEAD_MB
-    if host in inventory.members("spark_connect"):
-        total_mb += heap_mb("spark_connect_memory") + JVM_OVERHEAD_MB
+    get = inventory.values[host].get
+    total_mb = MASTER_MB if host in inventory.members("spark_masters") else 0
+    for service in inventory.services(host):
+        if service.heap and service.units[service.unit](get):
+            total_mb += int(parse_mb(str(get(service.heap)), "b"))
+            total_mb += JVM_OVERHEAD_MB if service.native_memory else 0
     return total_mb
 
 

@@ -7,7 +7,7 @@ import json
 from fnmatch import fnmatchcase
 from pathlib import PurePosixPath
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import GROUPS, SPARK_GROUPS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import GROUPS, SERVICES, SPARK_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import HEARTBEAT_URL, SCHEDULE_HEARTBEATS, Inventory
 
 #: These variables can differ between two runs that deploy the same cluster.
@@ -46,7 +46,6 @@ IGNORED = (
 )
 
 _MASTERS = ("spark_masters",)
-_WORKERS = ("spark_workers",)
 #: The groups that each variable concerns. The first matching pattern applies, and a variable without a match concerns no host.
 CONCERNED_GROUPS = {
     "cluster_*": GROUPS,
@@ -59,13 +58,11 @@ CONCERNED_GROUPS = {
     "zookeeper_tls": GROUPS,
     "zookeeper_external": GROUPS,
     "zookeeper_client_port": GROUPS,
-    "zookeeper_*": ("zookeeper",),
     "spark_*_port": SPARK_GROUPS,
     "spark_worker_timeout_s": SPARK_GROUPS,
     "spark_shuffle_service": SPARK_GROUPS,
     "spark_history_dir": SPARK_GROUPS,
     "spark_history_url": _MASTERS,
-    "spark_master_*": _MASTERS,
     "spark_oidc_*": _MASTERS,
     "spark_backup_timer": _MASTERS,
     HEARTBEAT_URL: _MASTERS,
@@ -76,10 +73,7 @@ CONCERNED_GROUPS = {
     "spark_reservation_delay_s": _MASTERS,
     "spark_preemption_grace_s": _MASTERS,
     "spark_deadlock_prevention": _MASTERS,
-    "spark_worker_*": _WORKERS,
-    "spark_shuffle_*": _WORKERS,
-    "spark_history_*": ("spark_history",),
-    "spark_connect_*": ("spark_connect",),
+    **{f"{service.prefix}*": (service.group,) for service in SERVICES.values()},
     "spark_*": SPARK_GROUPS,
     "sparkd_*": SPARK_GROUPS,
     "scala_*": SPARK_GROUPS,

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import AUXILIARY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import keys_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, abbreviated, show
@@ -23,12 +24,14 @@ _SETTINGS_WORDS = frozenset(
 #: These names are not reported as unknown, because inventories often define them for their own use, such as an address for clients.
 _ADDRESSES = ("spark_local_ip", "spark_master_host", "spark_master_ip", "spark_master", "spark_local_hostname")
 
+#: The ends of the variables that only an auxiliary service reads. All hosts read its ports and shared directories.
+_SERVICE_SETTINGS = r"cores|queue|memory\w*|max_age|properties|\w+_timeout_s"
 #: The variables that only the hosts of one group read.
 OF_GROUP = {
+    **{service.group: re.compile(rf"{service.prefix}(?:{_SERVICE_SETTINGS})") for service in AUXILIARY},
+    # The shuffle service shares this group.
     "spark_workers": re.compile(r"spark_worker_(?:cores|memory|watchdog_s|st\w+_timeout_s)"),
     "spark_masters": re.compile(r"spark_master_(?:fenc\w+|watchdog_s|\w+_timeout_s)"),
-    "spark_history": re.compile(r"spark_history_(?:memory\w*|max_age|properties)"),
-    "spark_connect": re.compile(r"spark_connect_(?:cores|queue|memory|properties|\w+_timeout_s)"),
     "zookeeper": re.compile(r"zookeeper_(?:heap|java_opts|properties|myid|log_level|tick_time_ms|\w+_limit|autopurge_\w+|data\w+)"),
 }
 
