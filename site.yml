@@ -3,6 +3,8 @@
 # Preflight validates all variables once, so the roles skip their own validation.
 # plugins/module_utils/catalogue.py declares the services and their groups. spark_hosts are all cluster_hosts that have Spark installed.
 
+# Phase 1: validate the inventory, the hosts and the network. A problem stops the run before the cluster changes.
+
 - name: Validate the inventory
   hosts: "{{ lookup('spark_ha.standalone.required_hosts') }}"
   strategy: linear
@@ -57,6 +59,8 @@
   tasks:
     - name: Test the connections between the hosts
       ansible.builtin.import_role: {name: preflight, tasks_from: network, rolespec_validate: false}
+
+# Phase 2: install the software, the configuration and the credentials. Services keep running, unless the security settings change.
 
 # Preflight creates this group if the security settings change. Old daemons must not read the new files, so they stop first.
 - name: Stop the cluster to change its security settings
@@ -117,6 +121,8 @@
   tasks:
     - name: Configure passwordless ssh
       ansible.builtin.import_role: {name: ssh_trust, rolespec_validate: false}
+
+# Phase 3: start, restart or remove the services, from ZooKeeper upwards.
 
 # This play creates the groups former_* and switching_daemons.
 - name: Probe the services
@@ -191,6 +197,8 @@
     - name: Deploy the Connect servers
       ansible.builtin.import_role: {name: spark_connect, rolespec_validate: false}
 
+# Phase 4: remove what the restarted services no longer need.
+
 # Running services and their probes need the old certificates until they have restarted.
 - name: Remove certificates that are no longer used
   hosts: "{{ lookup('spark_ha.standalone.catalogue', 'cluster_hosts') }}:!preflight_without_python"
@@ -235,6 +243,8 @@
       ansible.builtin.import_role: {name: sparkd, tasks_from: prune, rolespec_validate: false}
       when: spark_daemons == 'sparkd' and cluster_option.sparkd_keep_versions > 0
       tags: [sparkd_install]
+
+# Phase 5: record and verify the result.
 
 - name: Record the deployment
   hosts: "{{ lookup('spark_ha.standalone.catalogue', 'cluster_hosts') }}:!preflight_without_python"
