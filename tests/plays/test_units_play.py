@@ -68,7 +68,7 @@ def guards() -> dict[str, Any]:
     check = "ansible.builtin.assert"
     conditions = {
         "destroys": task("destroy", "main", check)[check]["that"],
-        "restores": task("restore", "look", check)[check]["that"],
+        "restores": task("restore", "check_restorable", check)[check]["that"],
         "purges": task("destroy", "remove", "spark_users")["when"],
     }
     return {name: "{{ " + condition + " }}" for name, condition in conditions.items()} | {
