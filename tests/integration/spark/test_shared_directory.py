@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import time
@@ -12,6 +13,7 @@ from pathlib import Path
 import pytest
 from helper_files import HELPERS
 from local_path_jobs import OPTIONS, submit
+from project import ROOT
 from pyspark_apps import environment
 from s3_jobs import APPENDED
 from spark_programs import MARGIN_S, home_of
@@ -78,6 +80,34 @@ def test_retried_overlapping_and_overwriting_writes_keep_every_row_once(tmp_path
     assert ids(tables / "deleted") == list(range(1000, 2000))
     for name in ("static", "dynamic", "overlapping", "deleted"):
         assert {path.name for path in (tables / name).iterdir() if path.is_dir()} <= {"part=0", "part=1"}, name
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("line", ["4.3", "3.5"])
+def test_the_manuals_query_finds_the_rows_that_stock_spark_repeats(tmp_path, line):
+    table = tmp_path / "partitioned"
+    environ = environment(home_of(line), tmp_path / "conf") | {"SPARKD_ATTEMPT": "1"}
+
+    def run(*program):
+        command = [home_of(line) / "bin/spark-submit", "--master", "local[8]", "--conf", "spark.ui.enabled=false", *program]
+        return subprocess.run(command, cwd=tmp_path, env=environ, capture_output=True, text=True, timeout=2 * MARGIN_S).stdout
+
+    run(HELPERS / "shared_directory_job.py", tmp_path)
+    retry = f"""
+from pyspark.sql import SparkSession
+rows = SparkSession.builder.getOrCreate().range(1000).selectExpr("id", "int(id % 2) AS part")
+rows.write.parquet("{table}", mode="append", partitionBy="part")
+"""
+    query = re.search(r"(?s)```python\n(.*?)```", (ROOT / "docs/upgrade-notes.md").read_text())[1]
+    (tmp_path / "find.py").write_text(retry + query.replace("/srv/shared/data/orders", str(table)))
+    output = run(tmp_path / "find.py")
+
+    assert len(ids(table)) == 1750
+    assert re.findall(r"\|\[[0-9a-f-]{36}, [0-9a-f-]{36}\]\|(\d+)", output) == ["750"]
+    (killed_write,) = re.findall(r"\|([0-9a-f-]{36})\|750", output)
+    for file in table.glob(f"*/part-*-{killed_write}*"):
+        file.unlink()
+    assert ids(table) == ROWS
 
 
 def append_twice(commands, signals, **options):
