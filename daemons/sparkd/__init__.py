@@ -20,6 +20,6 @@ worker        the worker daemon
 
 from . import aliases
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 aliases.install()

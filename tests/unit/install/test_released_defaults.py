@@ -37,6 +37,12 @@ TABLE_0_6 = [
     ("spark.dynamicAllocation.shuffleTracking.enabled", False, recommended.SHUFFLE_SERVICE),
     ("spark.storage.decommission.shuffleBlocks.enabled", False, recommended.SHUFFLE_SERVICE),
 ]
+#: The rows that version 0.7 adds. A later row replaces an earlier row of the same name.
+TABLE_0_7 = [
+    ("zookeeper_leader_timeout_ms", 4000, None),
+    ("spark_silence_timeout_s", 0, recommended.ONE_ZOOKEEPER_SERVER),
+    ("spark_silence_restarts_drivers", True, recommended.SILENCE_TIMEOUT),
+]
 ROWS = (*recommended.VARIABLES, *recommended.PROPERTIES)
 CLUSTER = {
     "cluster_defaults": "0.6",
@@ -76,3 +82,24 @@ def test_the_table_of_version_0_6_is_frozen():
 def test_the_conditions_of_version_0_6_are_frozen(variables, unmet_conditions):
     expected = {name: value for name, value, condition in TABLE_0_6 if condition not in unmet_conditions}
     assert recommended.select(ROWS, CLUSTER | variables) == expected
+
+
+def test_the_table_of_version_0_7_is_frozen():
+    assert recommended.VERSIONS[1] == "0.7"
+    assert [(row.name, row.value, row.condition) for row in ROWS if row.since == "0.7"] == TABLE_0_7
+
+
+@pytest.mark.parametrize(
+    ("variables", "added"),
+    [
+        ({}, {"spark_silence_restarts_drivers": True}),
+        ({"spark_silence_timeout_s": 0}, {}),
+        ({recommended.ZOOKEEPER_COUNT: 1, "spark_silence_timeout_s": 0}, {"spark_silence_timeout_s": 0}),
+        ({recommended.ZOOKEEPER_COUNT: 1, "spark_recovery_mode": "FILESYSTEM"}, {}),
+        ({recommended.ZOOKEEPER_COUNT: 1, "spark_daemons": "apache"}, {}),
+    ],
+)
+def test_the_conditions_of_version_0_7_are_frozen(variables, added):
+    cluster = CLUSTER | {recommended.ZOOKEEPER_COUNT: 3, "spark_silence_timeout_s": 5} | variables
+    expected = recommended.select(ROWS, cluster) | {"zookeeper_leader_timeout_ms": 4000} | added
+    assert recommended.select(ROWS, cluster | {"cluster_defaults": "0.7"}) == expected
