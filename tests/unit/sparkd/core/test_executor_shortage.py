@@ -109,7 +109,7 @@ def test_a_full_queue_names_only_its_own_jobs():
 def test_a_row_does_not_scan_the_processes(monkeypatch):
     job = BlockedJob()
     job.pass_time(11)
-    monkeypatch.delattr("sparkd.core.explain.reasons.holders.find")
+    monkeypatch.delattr("sparkd.core.explain.holders.find")
     assert job.cluster.executor_shortage(job.cluster.applications[job.app_id]) == BUSY
 
 
