@@ -188,8 +188,8 @@ argument_specs:
         default: false
       spark_connectors:
         description: >-
-          Connectors for all applications, with their dependencies. An entry is s3, iceberg, delta, delta-connect, kafka, postgresql, or Maven
-          coordinates as GROUP:ARTIFACT:VERSION[:CLASSIFIER].
+          Connectors for all applications, with their dependencies. An entry is s3, iceberg, delta, delta-connect, kafka, postgresql, or
+          Maven coordinates as GROUP:ARTIFACT:VERSION[:CLASSIFIER].
         type: list
         elements: str
         default: []
@@ -644,7 +644,8 @@ argument_specs:
         type: str
       cluster_repeat_checks:
         description: >-
-          Repeat the network test, the verification and the checks of the S3 locations and the catalog on unchanged hosts. Set it with -e for one run.
+          Repeat the network test, the verification and the checks of the S3 locations and the catalog on unchanged hosts.
+          Set it with -e for one run.
         type: bool
         default: false
       accept_driver_loss:

@@ -28,7 +28,8 @@ _spark_connect_service:
   timeout: "{{ cluster_option.spark_connect_start_timeout_s }}"
   files: >-
     {{ _spark_connect_secure_files
-       + [_spark_connect_properties_file, _spark_connect_watchdog, _spark_connect_jar, '/run/' ~ _spark_connect_name, _spark_connect_unit_file] }}
+       + [_spark_connect_properties_file, _spark_connect_watchdog, _spark_connect_jar,
+          '/run/' ~ _spark_connect_name, _spark_connect_unit_file] }}
 
 _spark_connect_balancer_file: "{{ spark_connect_balancer_dir }}/spark-connect-{{ cluster_name }}.cfg"
 _spark_connect_servers: "{{ cluster_connect | spark_ha.standalone.connect_servers(hostvars) }}"

@@ -102,5 +102,6 @@ _spark_master_separates: >-
 _spark_master_other_servers: "{{ cluster_ensemble | reject('eq', inventory_hostname) | sort }}"
 _spark_master_quorum_servers: >-
   {{ _spark_master_other_servers | spark_ha.standalone.endpoints(hostvars, 'zookeeper_peer_port')
-     | zip(_spark_master_other_servers | spark_ha.standalone.endpoints(hostvars, 'zookeeper_election_port') | map('split', ':') | map('last'))
+     | zip(_spark_master_other_servers | spark_ha.standalone.endpoints(hostvars, 'zookeeper_election_port')
+           | map('split', ':') | map('last'))
      | map('join', ':') | join(',') }}

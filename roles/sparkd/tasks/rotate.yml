@@ -1,5 +1,6 @@
 ---
-# secrets.yml has made the daemons accept the new cluster secret. plugins/module_utils/install/access/secret_rotation.py describes the steps.
+# secrets.yml has made the daemons accept the new cluster secret.
+# plugins/module_utils/install/access/secret_rotation.py describes the steps.
 - name: Wait until the connected daemons accept the new cluster secret
   ansible.builtin.import_tasks: rotation_wait.yml
   vars: {_sparkd_stage: ACCEPTS}
