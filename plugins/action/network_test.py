@@ -35,7 +35,8 @@ class ActionModule(DocumentedAction):
             record = json.loads(variables["__network_evaluated"]["records"]).get(host)
             work = record and {"ip": work["ip"], "record": record}
         if not work:
-            return {"skipped": True}
+            # Ansible's default callback would print a line for each skipped host before the status report.
+            return {"changed": False} if step == "connect_status" else {"skipped": True}
         # ansible_python_interpreter may name a link that a later play creates.
         if python := variables["ansible_facts"].get("spark_ha_python"):
             variables = {**variables, "ansible_python_interpreter": python}
