@@ -119,7 +119,7 @@ def test_the_line_selects_the_recommended_values(tmp_path, variables, difference
 
 
 def test_a_cluster_without_zookeeper_keeps_the_long_silence_timeout(tmp_path):
-    expected = WITH_LINE | {"spark_short_lease_ms": 0, "spark_silence_timeout_s": 0}
+    expected = WITH_LINE | {"spark_short_lease_ms": 0, "spark_silence_timeout_s": 0, "spark_silence_restarts_drivers": False}
     code, output = play(tmp_path, [LOAD_CLUSTER_ROLE, expect(expected)], {"spark_recovery_mode": "FILESYSTEM"})
     assert code == 0, output
 
@@ -131,10 +131,10 @@ def test_an_inventory_without_the_line_keeps_its_defaults(tmp_path):
 
 @pytest.mark.parametrize("tasks", [[VALIDATE], [LOAD_CLUSTER_ROLE, expect(WITHOUT_LINE)]], ids=["preflight", "other-playbooks"])
 def test_an_unknown_version_is_rejected(tmp_path, tasks):
-    code, output = play(tmp_path, tasks, {"cluster_defaults": 0.7})
+    code, output = play(tmp_path, tasks, {"cluster_defaults": 9.9})
     assert code != 0
-    assert "cluster_defaults: 0.7" in output
-    assert "The known versions are: 0.6." in output
+    assert "cluster_defaults: 9.9" in output
+    assert "The known versions are: 0.6, 0.7." in output
 
 
 def test_an_external_ensemble_needs_certificates_or_an_explicit_choice(tmp_path):
@@ -172,8 +172,7 @@ def test_the_line_with_one_added_property_gives_the_same_files_as_explicit_setti
     selected = spark_files(tmp_path, {"spark_defaults": added}, with_line=True)
 
     record = "/etc/spark/.cluster-defaults.json"
-    assert explicit.pop(record)["state"] == "absent"
-    assert json.loads(selected.pop(record)["content"]) | {"zookeeper_tls": True} == WITH_LINE | PROPERTIES
+    assert json.loads(selected[record]["content"]) | {"zookeeper_tls": True} == WITH_LINE | PROPERTIES
     for path, addition in ADAPTIVE_LINES.items():
         field = "content" if "content" in selected[path] else "secret_content"
         selected[path][field], count = re.subn(addition, "", selected[path][field])

@@ -23,7 +23,12 @@ SECRET = "b0a5c1d2e3f4a5b6"
 
 def install(root: Path, secure: bool, **more: object) -> tuple[int, str]:
     group = grp.getgrgid(os.getgid()).gr_name
-    files = {"unit_file": "spark-connect.service", "proxy_unit_file": "spark-connect-tls.service", "watchdog": "probe.py"}
+    files = {
+        "unit_file": "spark-connect.service",
+        "proxy_unit_file": "spark-connect-tls.service",
+        "watchdog": "probe.py",
+        "jar": "cleaner.jar",
+    }
     given = {
         **{"ansible_connection": "local", "ansible_python_interpreter": sys.executable, "ansible_become": False, "java_home": "/java"},
         **{"spark_user": getpass.getuser(), "spark_group": group, "spark_submit_group": group, "cluster_secure": secure},
@@ -48,7 +53,7 @@ def test_only_a_secure_server_has_a_token_and_a_tls_proxy(tmp_path: Path) -> Non
     code, output = install(tmp_path, secure=True)
     token = settings.token(SECRET)
     assert code == 0 and token not in output, output
-    (holder,) = [path for path in tmp_path.iterdir() if path.is_file() and token in path.read_text()]
+    (holder,) = [path for path in tmp_path.iterdir() if path.is_file() and token.encode() in path.read_bytes()]
     assert holder.name == "connect.env" and not holder.stat().st_mode & 0o007
     subprocess.run(["/usr/sbin/haproxy", "-c", "-f", tmp_path / "connect-tls.cfg"], check=True)
     analyze = shutil.which("systemd-analyze") or pytest.skip("systemd-analyze is not installed")
