@@ -228,7 +228,8 @@ def test_a_partial_run_changes_no_default():
 
 def test_each_service_of_a_host_keeps_its_memory():
     groups = {name: ["all-in-one"] for name in ("zookeeper", "spark_masters", "spark_history", "spark_connect")}
-    variables = {"spark_auto_size": True, "spark_shuffle_service": True, "spark_defaults": {"spark.db.password": "x", **DYNAMIC}}
+    variables = {"spark_daemons": "sparkd", "spark_auto_size": True, "spark_shuffle_service": True}
+    variables["spark_defaults"] = {"spark.db.password": "x", **DYNAMIC}
     hosts = inventory(groups | {"spark_workers": ["all-in-one", "plain"]}, variables)
     assert auto_size.request(hosts, "all-in-one")["services_mb"] == 512 + 256 + 1408 + 2432 + 512
     assert auto_size.request(hosts, "plain") == {"cores": 0, "memory_mb": 0, "services_mb": 512, "limits": False, "properties": DYNAMIC}
