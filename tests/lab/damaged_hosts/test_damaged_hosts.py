@@ -128,11 +128,9 @@ def test_the_probes_flood_no_log(lab):
 
     expect_healthy(lab)
     before = complaints()
-    checks = 5
-    for _ in range(checks):
+    for _ in range(5):
         assert check() == []
-    # A completed connection to a quorum port would cost a line in each check.
-    assert len(complaints() - before) < checks
+    assert sorted(complaints() - before) == []
 
 
 def test_a_later_firewall_is_found_before_and_after_it_costs_the_leader(lab, firewall):
