@@ -48,12 +48,20 @@ def check_ports(masters: Sequence[MasterReport]) -> Iterator[Problem]:
 
 def zookeeper_errors(host: str, masters: Sequence[MasterReport]) -> set[str]:
     """Return the masters' results for the client port of a ZooKeeper server. An empty string shows that the server is running."""
-    return {one.error for master in masters for one in master.connections or () if (one.service, one.host) == ("zookeeper", host)}
+    return {connection.error for connection in _connections_to(host, masters) if connection.service == "zookeeper"}
+
+
+def _connections_to(host: str, masters: Sequence[MasterReport]) -> Iterator[Connection]:
+    """Yield all masters' probes of a host."""
+    for master in masters:
+        for connection in master.connections or ():
+            if connection.host == host:
+                yield connection
 
 
 def _host_is_up(host: str, masters: Sequence[MasterReport]) -> bool:
     """Return whether a host's master has reported, or the host has responded to any master's probe."""
-    errors = {one.error for master in masters for one in master.connections or () if one.host == host}
+    errors = {connection.error for connection in _connections_to(host, masters)}
     return any(master.host == host for master in masters) or not errors.isdisjoint(("", tcp_probe.REFUSED))
 
 

@@ -38,8 +38,9 @@ _DELEGATING_PLUGINS = ("DeltaCatalog", "HoodieCatalog", "JDBCTableCatalog")
 def check(inventory: Inventory) -> Iterator[Problem]:
     """Yield the problems of the catalog's variables, and of a warehouse that outlasts its catalog."""
     for value, hosts in inventory.by_value(URL_VARIABLE, inventory.spark_hosts()):
-        if settings.url_of(inventory.values[hosts[0]]):
-            yield from _check_url(settings.url_of(inventory.values[hosts[0]]), hosts)
+        url = settings.url_of(inventory.values[hosts[0]])
+        if url:
+            yield from _check_url(url, hosts)
             yield from _check_other_variables(inventory, hosts)
             yield from _check_properties(inventory, hosts)
         elif not value:
