@@ -277,7 +277,10 @@ def is_restarting(values: Mapping[str, str], now_s: float) -> bool:
     started_us = values.get("ExecMainStartTimestampMonotonic", "")
     if not restarts.isdigit() or int(restarts) < MIN_RESTARTS or values.get("ActiveState") not in ("active", "activating", "deactivating"):
         return False
-    return values.get("SubState") == "auto-restart" or (started_us.isdigit() and now_s - int(started_us) / 1e6 < RECENT_START_S)
+    # Between two main processes, systemd clears the start time. A manual start resets the number of restarts.
+    if values["ActiveState"] == "activating":
+        return True
+    return started_us.isdigit() and now_s - int(started_us) / 1e6 < RECENT_START_S
 
 
 def with_errors(units: dict[str, dict[str, Any]], masked_directories: Sequence[str]) -> dict[str, dict[str, Any]]:

@@ -127,6 +127,9 @@ def test_another_address_in_the_inventory_is_a_warning_if_site_would_write_it(ss
     [
         (7, "active/running", 995, True),
         (7, "activating/auto-restart", 100, True),
+        (7, "activating/auto-restart-queued", 100, True),
+        (7, "activating/start-pre", 0, True),
+        (0, "activating/start-pre", 0, False),
         (7, "active/running", 100, False),
         (1, "active/running", 995, False),
         (7, "inactive/dead", 995, False),
