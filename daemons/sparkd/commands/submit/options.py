@@ -1,4 +1,4 @@
-"""The options of `sparkd submit` as a typed value, and the rules for combining them. submit_parser.py creates the value."""
+"""The options of `sparkd submit` as a typed value, and the rules for combining them. parser.py creates the value."""
 
 from __future__ import annotations
 
