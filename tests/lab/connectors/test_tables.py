@@ -115,14 +115,13 @@ def test_a_killed_and_repeated_append_on_s3_writes_each_row_once(spark):
     assert spark.s3.column(path) == list(range(1000))
 
 
-def run_locally(spark, program, directory, variables=None):
+def run_locally(spark, program, directory, variables=None, options=()):
     """Run a program in its own application, and return its output."""
     with tempfile.NamedTemporaryFile("w", suffix=".py", dir=directory) as file:
         print(SESSION, program, sep="\n", file=file, flush=True)
         environ = client_environment(spark.home) | (variables or {})
-        done = subprocess.run(
-            [*local_submit(spark.home), file.name], cwd=directory, env=environ, capture_output=True, text=True, timeout=600
-        )
+        command = [*local_submit(spark.home), *options, file.name]
+        done = subprocess.run(command, cwd=directory, env=environ, capture_output=True, text=True, timeout=600)
     assert done.returncode == 0, done.stdout[-3000:] + done.stderr[-3000:]
     return done.stdout
 
@@ -224,6 +223,40 @@ for kind in ("parquet", "delta"):
     assert counts == [["10", "10"], ["20", "20"]]
     for kind in ("parquet", "delta"):
         assert spark.s3.column(f"lake/warehouse/{kind}_{suffix}") == list(range(20))
+
+
+@with_table_formats
+def test_the_manuals_statements_recover_dropped_tables(spark, tmp_path):
+    database = f"shop_{secrets.token_hex(4)}"
+    places = {"/srv/shared": str(tmp_path), "shop": database}
+    statements = block("Recover a dropped table", "sql", places, page="backup.md").split(";")[:-1]
+    program = f"""
+import shutil
+spark.sql("CREATE DATABASE {database} LOCATION 'file:{tmp_path}/warehouse'")
+spark.sql("USE {database}")
+formats = {{"visits": "parquet", "payments": "delta", "lake.{database}.orders": "iceberg"}}
+rows = spark.range(10).selectExpr("id", "id % 2 AS day")
+for table, kind in formats.items():
+    rows.write.format(kind).partitionBy("day").saveAsTable(table)
+shutil.copytree("warehouse", "restored")
+for table in formats:
+    spark.sql("DROP TABLE " + table)
+assert os.listdir("warehouse") == []
+
+shutil.move("restored/payments", "warehouse")
+metadata = spark._jvm.org.apache.hadoop.fs.Path("s3a://lake/iceberg/{database}/orders/metadata/*.metadata.json")
+store = metadata.getFileSystem(spark._jsc.hadoopConfiguration())
+newest = max(status.getPath().getName() for status in store.globStatus(metadata))
+for statement in {statements!r}:
+    spark.sql(statement.replace("NEWEST.metadata.json", newest))
+recovered = [spark.table(table).count() for table in formats]
+for table, kind in formats.items():
+    rows.where("id < 4").write.format(kind).partitionBy("day").mode("overwrite").saveAsTable(table)
+print(*recovered, *[spark.table(table).count() for table in formats])
+"""
+    options = [f"--conf={key}={value}" for key, value in spark.catalog.items()]
+    output = run_locally(spark, program, tmp_path, options=options)
+    assert output.splitlines()[-1] == "10 10 10 4 4 4"
 
 
 @pytest.mark.parametrize(("spark", "package"), [("3.5.10", "3.3.3"), ("4.1.4", "4.4.1")], indirect=["spark"])
