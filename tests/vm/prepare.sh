@@ -5,6 +5,7 @@ set -eu
 cd /home/tester/spark-ha
 export LANG=C.UTF-8
 while IFS= read -r assignment; do export "${assignment?}"; done </etc/environment
+tests/vm/initrd.sh
 update-ca-certificates >/dev/null
 echo guest >/etc/hostname
 echo '127.0.0.1 localhost guest' >/etc/hosts

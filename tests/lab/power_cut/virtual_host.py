@@ -44,6 +44,7 @@ class VirtualHost:
     def __init__(self, lab: Lab, directory: Path):
         self._lab = lab
         self._kernel = directory / "kernel"
+        self._initrd = directory / "initrd"
         self._disk = directory / "disk"
         self._console = directory / "console"
         self._qemu: subprocess.Popen | None = None
@@ -53,11 +54,13 @@ class VirtualHost:
         show_progress("Installing Debian's kernel and AppArmor")
         self._lab.on_host(HOST, "apt-get update")
         self._lab.on_host(HOST, "DEBIAN_FRONTEND=noninteractive apt-get install --yes linux-image-cloud-amd64 tiny-initramfs apparmor")
+        self._lab.on_host(HOST, (ROOT / "tests/vm/initrd.sh").read_text())
         self._lab.stop_hosts()
         show_progress("Copying the host's files to a disk image")
         root = Path(run("podman", "mount", HOST).strip())
         try:
             shutil.copy(root / "vmlinuz", self._kernel)
+            shutil.copy(root / "boot/virtio.img", self._initrd)
             shutil.copy(Path(__file__).with_name("guest-init.sh"), root)
             # With this file, systemd would detect a container and ignore the kernel's command line.
             (root / "run/.containerenv").unlink(missing_ok=True)
@@ -69,7 +72,8 @@ class VirtualHost:
         """Start QEMU, and wait for sshd. The cluster's services do not start."""
         show_progress("Booting the guest")
         # The kernel kills QEMU if pytest dies, and removes the tap device when QEMU exits.
-        command = ["setpriv", "--pdeathsig", "KILL", ROOT / "tests/vm/boot.sh", self._kernel, self._disk, " ".join(KERNEL_OPTIONS)]
+        command = ["setpriv", "--pdeathsig", "KILL", ROOT / "tests/vm/boot.sh"]
+        command += [self._kernel, self._initrd, self._disk, " ".join(KERNEL_OPTIONS)]
         # JVMs can crash with more than one emulated CPU.
         command += ["-accel", "tcg", "-cpu", "Nehalem", "-smp", "1", "-m", MEMORY]
         command += ["-nic", f"tap,ifname={TAP_DEVICE},script=no,downscript=no,model=virtio"]
