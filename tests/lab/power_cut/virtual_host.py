@@ -35,6 +35,7 @@ def show_progress(step: str):
 
 def is_listening(port: int) -> bool:
     with socket.socket() as connection:
+        connection.bind((GATEWAY, 0))
         return connection.connect_ex((ADDRESS, port)) == 0
 
 
@@ -113,7 +114,8 @@ class VirtualHost:
     def _root_shell(self) -> list[str]:
         keys = self._lab.shared.parent
         options = ["-F", "none", "-i", f"{keys}/id_ed25519", "-o", f"UserKnownHostsFile={keys}/known_hosts", "-o", "BatchMode=yes"]
-        return ["ssh", *options, f"admin@{ADDRESS}", "sudo sh -e"]
+        # The source address disappears with QEMU. Connections then fail immediately instead of following the default route.
+        return ["ssh", "-b", GATEWAY, *options, f"admin@{ADDRESS}", "sudo sh -e"]
 
     def _wait_for(self, condition, what: str):
         def holds():
