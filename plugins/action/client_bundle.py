@@ -264,3 +264,6 @@ class ActionModule(HostAction):
                 atomic_files.write(directory / name, wanted[name], 0o600)
             else:
                 (directory / name).unlink()
+        connect_directory = (directory / CONNECT_ENV).parent
+        if connect_directory.is_dir() and not any(connect_directory.iterdir()):
+            connect_directory.rmdir()
