@@ -87,7 +87,6 @@ class Process:
         self.loop.set_task_factory(self._task)
         self.tasks: list[asyncio.Task[Any]] = []
         self.dead = False
-        self.paused_since = 0.0
         self.paused_until = 0.0
         self.ends: list[End] = []
         runtime.processes.append(self)
@@ -97,8 +96,6 @@ class Process:
         return self.runtime.time < self.paused_until
 
     def pause(self, seconds: float) -> None:
-        if not self.paused:
-            self.paused_since = self.runtime.time
         self.paused_until = max(self.paused_until, self.runtime.time + seconds)
 
     def spawn(self, work: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:

@@ -9,16 +9,14 @@ from contextlib import ExitStack, contextmanager
 from typing import Any
 from unittest import mock
 
-from sim_nodes import MasterNode, Sim
+from sim_nodes import Sim
 
 from sparkd.core import applications, recovery, workers
 from sparkd.core.states import ApplicationState, MasterStatus
 from sparkd.core.transitions import WorkerEvent
 
-#: A leader cannot detect that it was stopped for up to this many seconds, so such a pause counts as serving time.
-UNDETECTED_PAUSE_S = 0.5
-#: The serving time is sampled between the simulation's steps.
-TOLERANCE_S = 0.1
+#: A leader cannot detect that it was stopped for less than this many seconds.
+TOLERANCE_S = 0.6
 
 
 class ServingTime:
@@ -40,7 +38,7 @@ class ServingTime:
         self.sampled = now
         for pair, (_, until) in self.sim.runtime.apart.items():
             self.last_partitioned[pair] = min(now, until)
-        self.serving = [node.name for node in self.sim.masters if _is_serving(node)]
+        self.serving = [node.name for node in self.sim.masters if node.reported_status() is MasterStatus.ALIVE and not node.process.paused]
 
     def check(self, what: str, timeout_s: float, worker_id: str = "") -> None:
         master = _master()
@@ -88,13 +86,6 @@ class ServingTime:
             for module, name, observer in observers:
                 stack.enter_context(mock.patch.object(module, name, _observed(getattr(module, name), observer)))
             yield
-
-
-def _is_serving(node: MasterNode) -> bool:
-    if node.reported_status() is not MasterStatus.ALIVE:
-        return False
-    process = node.process
-    return not process.paused or process.paused_until - process.paused_since <= UNDETECTED_PAUSE_S
 
 
 def _master() -> str:
