@@ -15,8 +15,8 @@ _RESET_ON_CLOSE = struct.pack("ii", 1, 0)
 def connect(host: str, port: int, timeout_s: float) -> str:
     """Return why a connection fails, or an empty string if the port accepts it. The timeout does not limit the name lookup.
 
-    The probe resets the connection instead of completing the handshake. The server therefore neither accepts nor logs it, unless this
-    thread pauses for the 200 ms after which Linux sends the handshake's last packet.
+    The probe resets the connection instead of completing the handshake. The server therefore normally neither accepts nor logs it.
+    If this thread pauses for more than 200 ms before the reset, Linux completes the handshake.
     """
     try:
         entries = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
