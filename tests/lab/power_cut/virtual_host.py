@@ -35,7 +35,7 @@ def show_progress(step: str):
 
 def is_listening(port: int) -> bool:
     with socket.socket() as connection:
-        connection.bind((GATEWAY, 0))
+        connection.bind((GATEWAY, 0))  # Without QEMU's tap device, the probe must not follow the default route.
         return connection.connect_ex((ADDRESS, port)) == 0
 
 
