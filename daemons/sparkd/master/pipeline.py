@@ -61,6 +61,8 @@ TICK_S, IDLE_TICK_S = 0.001, 0.05
 #: The pipeline's timer fires at least once in this many seconds. A gap of more than twice this time means that the process or its host was
 #: paused.
 PULSE_S = 0.25
+#: A timer that fires at most this many seconds late is the event loop's normal jitter, and extends no timeouts.
+JITTER_S = 0.02
 #: A pause of more than this many seconds is logged.
 LATE_S = 2.0
 
@@ -365,6 +367,9 @@ class Pipeline:
             if gap_s > LATE_S:
                 log.warning("event=paused for_s=%.1f", gap_s)
             self.post(Paused(gap_s))
+        elif gap_s > PULSE_S + JITTER_S:
+            # Short pauses add up. Only the timer's delay counts, because a busy leader's timeouts would otherwise never expire.
+            self.post(Paused(gap_s - PULSE_S))
         return True
 
     # Store

@@ -86,6 +86,17 @@ async def test_a_stopped_process_reports_the_pause_before_the_next_tick(lease_ex
         harness.core.deadline = None
 
 
+@pytest.mark.parametrize(("gap_s", "extensions_s"), [(0.26, []), (0.45, [0.2]), (0.6, [0.6])])
+async def test_a_late_timer_extends_the_timeouts(gap_s: float, extensions_s: list[float], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(module, "boot_s", lambda: 100.0)
+    async with running_pipeline() as harness:
+        harness.core.deadline = 100.0
+        harness.line._arm()
+        monkeypatch.setattr(module, "boot_s", lambda: 100.0 + gap_s)
+        await until(lambda: Tick() in harness.core.events)
+        assert harness.core.paused == pytest.approx(extensions_s)
+
+
 async def test_no_timeout_expires_while_the_lease_has_expired() -> None:
     async with running_pipeline() as harness:
         harness.store.lease = 0.0
