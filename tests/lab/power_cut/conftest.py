@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from labs import Scenario
 
-from .virtual_host import ADDRESS, HOST, MEMORY, VirtualHost, show_progress
+from .virtual_host import ADDRESS, HOST, MEMORY, VirtualHost, fallback_route, show_progress
 
 GROUPS = {
     "all": {HOST: {"ansible_host": ADDRESS}},
@@ -28,7 +28,7 @@ def guest(lab):
     show_progress("Deploying the cluster in a container")
     lab.deploy()
     # pytest would keep the large disk image in its own temporary directory after a failure.
-    with tempfile.TemporaryDirectory(dir=lab.directory) as directory:
+    with tempfile.TemporaryDirectory(dir=lab.directory) as directory, fallback_route():
         guest = VirtualHost(lab, Path(directory))
         guest.copy_container()
         try:

@@ -4,6 +4,7 @@ import shutil
 import socket
 import subprocess
 import time
+from contextlib import contextmanager
 from pathlib import Path
 
 from labs import GATEWAY, NETWORK, ROOT, WAIT_TIMEOUT_S, Lab, run, until
@@ -35,8 +36,19 @@ def show_progress(step: str):
 
 def is_listening(port: int) -> bool:
     with socket.socket() as connection:
-        connection.bind((GATEWAY, 0))  # Without QEMU's tap device, the probe must not follow the default route.
         return connection.connect_ex((ADDRESS, port)) == 0
+
+
+@contextmanager
+def fallback_route():
+    """Make connections to the guest fail while its tap device is missing. They would otherwise follow the default route."""
+    # If pytest is killed and the route remains, its high metric keeps the next lab's network usable.
+    route = ["unreachable", f"{NETWORK}.0/24", "metric", "1000"]
+    run("ip", "route", "replace", *route)
+    try:
+        yield
+    finally:
+        run("ip", "route", "delete", *route)
 
 
 class VirtualHost:
@@ -114,8 +126,7 @@ class VirtualHost:
     def _root_shell(self) -> list[str]:
         keys = self._lab.shared.parent
         options = ["-F", "none", "-i", f"{keys}/id_ed25519", "-o", f"UserKnownHostsFile={keys}/known_hosts", "-o", "BatchMode=yes"]
-        # The source address disappears with QEMU. Connections then fail immediately instead of following the default route.
-        return ["ssh", "-b", GATEWAY, *options, f"admin@{ADDRESS}", "sudo sh -e"]
+        return ["ssh", *options, f"admin@{ADDRESS}", "sudo sh -e"]
 
     def _wait_for(self, condition, what: str):
         def holds():
