@@ -175,6 +175,8 @@ def test_a_dead_leader_raises_an_alert(tmp_path: Path) -> None:
         watching(configured(cluster, tmp_path)) as prometheus,
     ):
         until(lambda: prometheus.up() == 2, why="Prometheus does not scrape both daemons")
+        cluster.client().put_schedule("yearly", "0 0 1 1 *", {"kind": "command", "argv": ["true"], "timeout_s": 60}, "UTC")
+        until(lambda: prometheus.ask("query", query="sparkd_schedule_healthy == 1")["result"])
         until(lambda: prometheus.ask("query", query="sparkd_is_leader == 1")["result"])
         assert "SparkNoLeader" not in prometheus.firing()
         groups = yaml.safe_load((ROOT / "examples/monitoring/rules/sparkd.yml").read_text())["groups"]
