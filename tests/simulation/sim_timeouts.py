@@ -15,7 +15,7 @@ from sparkd.core import applications, recovery, workers
 from sparkd.core.states import ApplicationState, MasterStatus
 from sparkd.core.transitions import WorkerEvent
 
-#: A leader cannot detect that it was stopped for less than this many seconds.
+#: A timeout may expire this many seconds early, because a leader cannot detect a pause that ends before its next timer is due.
 TOLERANCE_S = 0.6
 
 

@@ -61,7 +61,7 @@ TICK_S, IDLE_TICK_S = 0.001, 0.05
 #: The pipeline's timer fires at least once in this many seconds. A gap of more than twice this time means that the process or its host was
 #: paused.
 PULSE_S = 0.25
-#: A timer that fires at most this many seconds late is the event loop's normal jitter, and extends no timeouts.
+#: A timer delay of up to this many seconds is treated as jitter of the event loop, and does not extend the timeouts.
 JITTER_S = 0.02
 #: A pause of more than this many seconds is logged.
 LATE_S = 2.0
@@ -368,7 +368,8 @@ class Pipeline:
                 log.warning("event=paused for_s=%.1f", gap_s)
             self.post(Paused(gap_s))
         elif gap_s > PULSE_S + JITTER_S:
-            # Short pauses add up. Only the timer's delay counts, because a busy leader's timeouts would otherwise never expire.
+            # Several short pauses could use up a timeout. Extend the timeouts by the timer's delay instead of the whole gap, so that
+            # they still expire on a busy leader whose timer is always late.
             self.post(Paused(gap_s - PULSE_S))
         return True
 
