@@ -18,7 +18,8 @@ script = project.script("release")
 
 
 def test_collection_and_sparkd_have_the_same_version(capsys: pytest.CaptureFixture[str]) -> None:
-    version = yaml.safe_load((ROOT / "galaxy.yml").read_text())["version"]
+    # Galaxy requires semantic versions, which separate a suffix such as dev0 with a hyphen.
+    version = yaml.safe_load((ROOT / "galaxy.yml").read_text())["version"].replace("-", ".")
     for path in ("pyproject.toml", "daemons/sparkd/pyproject.toml"):
         assert tomllib.loads((ROOT / path).read_text())["project"]["version"] == version, path
     assert re.findall(r"(?m)^## (\d\S*)", (ROOT / "CHANGELOG.md").read_text())[0] == version
