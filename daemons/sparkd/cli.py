@@ -44,6 +44,7 @@ GROUPS: dict[str, dict[str, tuple[str, str, str]]] = {
         "records": ("records", "run", "back up or restore the state store"),
         "epoch": ("epoch", "run", "show the cluster id and epoch, or carry them over to another recovery mode"),
         "forget-master": ("master_state", "forget_master", "stop this host's master from waiting for a removed master"),
+        "retire-store-secret": ("store_secret", "run", "switch the state store's ACLs from an old ZooKeeper secret to the current one"),
         "reset-master": ("master_state", "reset_master", "delete a cluster from ZooKeeper and from this host's master"),
         "reset-worker": ("reset", "reset_worker", "reset a worker so that it can join another cluster"),
     },

@@ -18,10 +18,12 @@ from coordination_suite import *  # noqa: F403
 from coordination_suite import EngineHarness, Master, contents, refuses
 from ensemble import Ensemble
 from helper_files import HELPERS
+from kazoo.exceptions import NoAuthError
 from polling import DEADLINE_S
 from stored_records import STORED, check
 from zookeeper_harness import ZookeeperHarness
 
+from sparkd import cli
 from sparkd.coordination.api import Misconfigured, StoreUnavailable
 from sparkd.coordination.zookeeper.client import Op
 from sparkd.coordination.zookeeper.engine import ZookeeperEngine
@@ -198,6 +200,35 @@ async def test_a_secret_keeps_others_out(shared_ensemble: Ensemble) -> None:
             assert "spark.sparkd.zookeeper.secretFile" in str(error)
             assert "s3:cret" not in str(error)
         assert a.names() == ["elected"]
+
+
+async def test_a_retired_secret_loses_access_and_the_records_stay(shared_ensemble: Ensemble, tmp_path: Path) -> None:
+    async with ZookeeperHarness(shared_ensemble, secret="old") as store:
+        a = await store.leader("a")
+        await a.store("r1", *(("driver", f"d{number}", {"n": number}) for number in range(150)))
+        await a.engine.close()
+        for name in ("old", "new", "wrong"):
+            (tmp_path / name).write_text(f"{name}\n")
+        (tmp_path / "properties").write_text(
+            f"spark.deploy.recoveryMode ZOOKEEPER\nspark.deploy.zookeeper.url {shared_ensemble.connect}\n"
+            f"spark.deploy.zookeeper.dir {store.directory}\nspark.sparkd.zookeeper.secretFile {tmp_path}/new\n"
+        )
+
+        async def retire(name: str) -> int:
+            return await asyncio.to_thread(
+                cli.run, ["retire-store-secret", f"{tmp_path}/{name}", "--properties-file", f"{tmp_path}/properties"]
+            )
+
+        assert await retire("wrong") != 0
+        assert await retire("old") == 0
+        assert await retire("old") == 0
+        await asyncio.to_thread(store.admin.sync, "/")
+        for path in ("", "/records", "/records/driver", "/records/driver/d149", "/election", "/cluster", "/commit", "/set-aside"):
+            with pytest.raises(NoAuthError):
+                await asyncio.to_thread(store.admin.get, store.directory + path)
+        store.secret = "new"
+        b = await store.leader("b")
+        assert len((await b.engine.load()).records) == 150
 
 
 async def test_a_new_secret_protects_existing_nodes(store: ZookeeperHarness) -> None:

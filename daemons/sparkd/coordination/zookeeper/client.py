@@ -23,7 +23,7 @@ from kazoo.security import OPEN_ACL_UNSAFE
 from ..api import RECORD_LIMIT
 from ..lease import MAX_TIMEOUT_SHARE
 from ..waiting import settle, wait_until_set
-from .kazoo_patches import Client
+from .kazoo_patches import USER, Client
 
 log = logging.getLogger(__name__)
 
@@ -357,6 +357,10 @@ class Bridge:
         acls, _ = await self.call("get_acls", path)
         # Over TLS, the scheme "auth" also adds an entry for the certificate of the master that created the node.
         return sorted(_grant(acl) for acl in acls if acl.id.scheme != "x509") == sorted(map(_grant, self.client.acl))
+
+    async def add_secret(self, secret: str) -> None:
+        """Also authenticate this session with another secret."""
+        await self.call("add_auth", "digest", f"{USER}:{secret}")
 
     async def make_ours(self, path: str) -> None:
         """Set this client's ACL on a node. Raises NoNode."""

@@ -76,7 +76,7 @@ async def ensure_node(bridge: Bridge, path: str, open_acl: bool = False) -> None
 
 
 async def secure(bridge: Bridge, place: StoreLocation) -> None:
-    """Apply the configured secret's ACL to nodes that were created without a secret. The base directory is changed last."""
+    """Apply the session's ACL to all nodes of the store. The base directory is changed last."""
     log.warning("event=securing directory=%s", place.base)
 
     async def child_paths(path: str) -> list[str]:
