@@ -12,6 +12,9 @@ export PREVIOUS_RELEASE ?= 02c36b3e
 bin := .venv/bin
 play := $(bin)/ansible-playbook -i $(INVENTORY)
 stage := scripts/stage
+no_limits_file := $(abspath $(INVENTORY)/group_vars/all/make-no-limits.yml)
+# Creating the file's directory would make Ansible ignore a file group_vars/all.yml.
+lab_up := scripts/lab up -i $(INVENTORY) $(if $(wildcard $(INVENTORY)/group_vars/all/.),-e 'lab_no_limits_file="$(no_limits_file)"')
 
 # Molecule and ansible-lint search PATH for Ansible.
 export PATH := $(CURDIR)/.venv/bin:$(PATH)
@@ -29,17 +32,18 @@ help:
 ##@ Lab
 
 .PHONY: cluster
-cluster: ## Create three lab hosts, deploy a cluster on them and run a word count; SECURE=1 adds TLS and logins
+cluster: ## Create three lab hosts, deploy a secure cluster on them and run a word count; SECURE=0 deploys an open cluster
 	@scripts/lab-security $(INVENTORY) $(SECURE)
-	@scripts/lab up -i $(INVENTORY)
+	@$(lab_up)
 	@$(stage) "Cluster" $(play) site.yml
 	@$(stage) "Word count" $(play) playbooks/wordcount.yml
+	@$(stage) "Client bundle" $(play) playbooks/client.yml -e client_name=ada
 	@$(stage) "Status-" $(play) playbooks/status.yml
 	@scripts/next-steps $(INVENTORY)
 
 .PHONY: lab
 lab: ## Create the lab hosts without deploying a cluster
-	@scripts/lab up -i $(INVENTORY)
+	@$(lab_up)
 
 .PHONY: lab-image
 lab-image:
@@ -80,7 +84,8 @@ drills-quick: .venv/spark-ha-stamp ## Run five drills on the running lab (4 to 1
 soak: .venv/spark-ha-stamp ## Inject random faults into the lab under load: make soak MINUTES=60 SEED=1 KIND=sparkd
 	@case "$(MINUTES)x$(SEED)" in *[!0-9x]* | x* | *x) echo "MINUTES=$(MINUTES) SEED=$(SEED): both values must be whole numbers" >&2; exit 2 ;; esac
 	@case "$(KIND)" in sparkd | apache) ;; *) echo "KIND=$(KIND): the daemon implementation must be sparkd or apache" >&2; exit 2 ;; esac
-	@scripts/lab up -i $(INVENTORY)
+	@scripts/lab-security $(INVENTORY) $(if $(filter apache,$(KIND)),0,$(SECURE))
+	@$(lab_up)
 	@$(stage) "Cluster" $(play) site.yml -e "spark_daemons=$(KIND)"
 	@$(stage) "Soak-" $(play) playbooks/drills/soak.yml -e "spark_daemons=$(KIND)" -e "drill_minutes=$(MINUTES)" -e "drill_seed=$(SEED)"
 

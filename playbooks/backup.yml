@@ -17,6 +17,10 @@
         path: "{{ backup_verify }}"
         verify: true
 
+    - name: Check the security setting
+      when: backup_verify | default('') is falsy
+      ansible.builtin.import_role: {name: preflight, tasks_from: security, rolespec_validate: false}
+
     - name: Write the backup file
       when: backup_verify | default('') is falsy
       ansible.builtin.include_role:

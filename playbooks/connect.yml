@@ -7,5 +7,8 @@
   gather_facts: false
   strategy: linear
   tasks:
+    - name: Check the security setting
+      ansible.builtin.import_role: {name: preflight, tasks_from: security, rolespec_validate: false}
+
     - name: Write the HAProxy configuration
       ansible.builtin.import_role: {name: spark_connect, tasks_from: balancer}

@@ -7,6 +7,8 @@
   strategy: linear
   gather_facts: false
   tasks:
+    - name: Check the security setting
+      ansible.builtin.import_role: {name: preflight, tasks_from: security, rolespec_validate: false}
     - name: Lock the cluster
       ansible.builtin.import_role: {name: lock, rolespec_validate: false}
 

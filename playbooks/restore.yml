@@ -10,6 +10,8 @@
   gather_facts: false
   strategy: linear
   tasks:
+    - name: Check the security setting
+      ansible.builtin.import_role: {name: preflight, tasks_from: security, rolespec_validate: false}
     - name: Lock the cluster
       ansible.builtin.import_role: {name: lock, rolespec_validate: false}
 

@@ -1,10 +1,13 @@
 ---
 # Start the stopped services: ZooKeeper, masters, workers, history servers, Connect servers. Running services are not touched.
 
-- name: Verify that the inventory has cluster hosts
+- name: Verify that the inventory matches the cluster
   hosts: "{{ lookup('spark_ha.standalone.required_hosts', resumable=true) }}"
   strategy: linear
   gather_facts: false
+  tasks:
+    - name: Check the security setting
+      ansible.builtin.import_role: {name: preflight, tasks_from: security, rolespec_validate: false}
 
 # The files of an interrupted switch mix old and new security settings.
 - name: Verify that no switch is unfinished

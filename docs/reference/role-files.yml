@@ -44,7 +44,7 @@ spark:
     from: [plugins/module_utils/preflight/auto_size.py:compute]
   - paths: [/etc/spark/.cluster-defaults.json]
     task: configure.yml
-    from: [plugins/module_utils/install/settings/recommended.py:record]
+    from: [plugins/module_utils/install/spark_files.py:_defaults_record]
   - paths: [/etc/spark/java-opts]
     note: "Options for all of Spark's JVMs."
     task: configure.yml

@@ -7,9 +7,8 @@
     - name: Verify that each run fails and names the variable
       ansible.builtin.include_tasks: ../shared/tasks/site.yml
       loop:
-        - {playbook: site.yml, options: [], says: "cluster_secure: not set"}
-        - {playbook: site.yml, options: [-e, cluster_secure=true, --limit, ha3], says: "spark_separate_users: not set  (ha1, ha2 and ha3)"}
-        - {playbook: playbooks/status.yml, options: [], says: "NOT HEALTHY: cluster_secure is not set"}
+        - {playbook: site.yml, options: [--limit, ha3], says: "spark_separate_users: not set  (ha1, ha2 and ha3)"}
+        - {playbook: playbooks/status.yml, options: [], says: "NOT HEALTHY: spark_separate_users is not set"}
       loop_control: {loop_var: command, label: "{{ command.playbook }}"}
       vars:
         site_inventories: [molecule/shared/inventory, molecule/example/forgotten]

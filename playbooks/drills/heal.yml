@@ -8,6 +8,9 @@
   strategy: linear
   ignore_unreachable: true
   tasks:
+    - name: Check the security setting
+      ansible.builtin.import_role: {name: preflight, tasks_from: security, rolespec_validate: false}
+
     - name: Roll back and list the remaining faults
       ansible.builtin.include_role:
         name: drill

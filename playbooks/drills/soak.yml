@@ -16,6 +16,8 @@
     # Longer tests poll the cluster less often. At an interval of 50 ms, one hour of samples takes 60 MB.
     drill_interval_ms: "{{ [50, cluster_option.drill_minutes * 2] | max | int }}"
   tasks:
+    - name: Check the security setting
+      ansible.builtin.import_role: {name: preflight, tasks_from: security, rolespec_validate: false}
     - name: Lock the cluster
       ansible.builtin.import_role: {name: lock, rolespec_validate: false}
 

@@ -97,7 +97,7 @@ class ActionModule(HostAction):
             files |= self._certificates(name, existing, submits)
         python = self._pythons() if submits else pythons.Pythons()
         packages = python.packages.get(python.default, {})
-        inherited = self._portable_defaults() if submits else None
+        inherited = self._portable_defaults() if submits else {}
         properties = settings.properties(
             variables, granted.secret, "driver.p12" in files, python.environment, packages, granted.user is not None, inherited
         )
@@ -118,7 +118,7 @@ class ActionModule(HostAction):
             files[COPIED_FILE] = self.render(
                 "client/copied-defaults.conf.j2", properties=settings.copied(variables, with_connectors)
             ).encode()
-            notice = settings.omitted_notice(variables, properties, inherited is not None)
+            notice = settings.omitted_notice(variables, properties)
             if notice:
                 Display().warning(notice)
         computed = {"properties": properties, "files": [*files, *templates], "packages": packages}
@@ -131,10 +131,10 @@ class ActionModule(HostAction):
             computed["driver_expiry"] = credentials.driver_expiry(files["driver.pem"], self._lifetime())
         return files | {template: self.render(f"client/{template}.j2", **computed).encode() for template in templates}
 
-    def _portable_defaults(self) -> dict[str, str] | None:
-        """Return the defaults that the deployed masters add to submissions, or None if the inheritance is off."""
+    def _portable_defaults(self) -> dict[str, str]:
+        """Return the defaults that the deployed masters add to submissions."""
         contents = list(self._registered("defaults", "content").values())
-        return config_files.properties(base64.b64decode(str(contents[0])).decode()) if contents else None
+        return config_files.properties(base64.b64decode(str(contents[0])).decode()) if contents else {}
 
     def _connectors(self, properties: Mapping[str, str]) -> tuple[dict[str, bytes], Mapping[str, str]]:
         """Return the files that give a client-mode driver the deployed connectors, and the properties that such a driver gets."""

@@ -37,8 +37,10 @@ class ActionModule(DocumentedAction):
         """Return the report; ``again`` is true if the role should probe the hosts again."""
         cluster = Cluster(**args["cluster"])
         # A play can also set these variables, and hostvars does not contain a play's variables.
-        disabled = [name for name in PROTECTIONS if not as_bool(self._templar.template(variables.get(name)))]
-        hosts, skipped = _hosts(variables, KNOWN_GROUPS[1:] if cluster.external else KNOWN_GROUPS, disabled)
+        enabled = {name: bool(as_bool(self._templar.template(variables.get(name)))) for name in PROTECTIONS}
+        defaults = {"cluster_secure": True, "spark_separate_users": False, "zookeeper_tls": cluster.secure}
+        at_default = [name for name in PROTECTIONS if enabled[name] == defaults[name]]
+        hosts, skipped = _hosts(variables, KNOWN_GROUPS[1:] if cluster.external else KNOWN_GROUPS, at_default)
         connections = status_connections.evaluate(variables, args["failed_links"])
         report = runnable(judge(cluster, hosts, time.time(), connections.blockage))
         report["skipped_workers"] = skipped
@@ -86,11 +88,11 @@ class ActionModule(DocumentedAction):
             result["table_shown"] = True  # The callback concise repeats the verdict at the end of the run.
 
 
-def _hosts(variables: Mapping[str, Any], wanted: Sequence[str], disabled: Sequence[str]) -> tuple[list[Host], list[str]]:
+def _hosts(variables: Mapping[str, Any], wanted: Sequence[str], at_default: Sequence[str]) -> tuple[list[Host], list[str]]:
     """Return all hosts of the `wanted` groups with their probe results, and the names of the skipped workers.
 
     A worker is skipped if the preflight checks could not reach it. Unreachable hosts are also included in the first list.
-    `disabled` has the security variables that are false in this run.
+    `at_default` has the security variables that have their default value in this run.
     """
     members = {group: set(variables["groups"].get(group, [])) for group in wanted}
     in_run = set(variables["ansible_play_hosts_all"])
@@ -106,7 +108,7 @@ def _hosts(variables: Mapping[str, Any], wanted: Sequence[str], disabled: Sequen
             response = dict(host_result(registered))
             skipped.append(name)
         if response.get("probe") is not None and not response.get("unreachable"):
-            unset = frozenset(variable for variable in disabled if variable not in registered)
+            unset = frozenset(variable for variable in at_default if variable not in registered)
             address, cluster_ip, ssh_address = (_value(known, key) for key in ("cluster_address", "cluster_ip", "ansible_host"))
             hosts.append(
                 Host(name, groups, response["probe"], address=address, unset=unset, cluster_ip=cluster_ip, ssh_address=ssh_address)

@@ -18,8 +18,8 @@ from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import MANIFEST
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import inheritance, requirements, tags
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import requirements, tags
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules as preflight_rules
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import InventoryResult
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import controller
@@ -48,7 +48,6 @@ class ActionModule(DocumentedAction):
             *reader.quoting_problems(),
             *preflight_rules.check(inventory),
             *_missing_bundles(inventory, self._loader.get_basedir()),
-            *inheritance.advice(inventory),
             *_files(variables),
             *tags.skipped_tag_problems(
                 inventory, variables["ansible_play_hosts"], variables["ansible_run_tags"], variables["ansible_skip_tags"]

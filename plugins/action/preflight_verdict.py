@@ -10,11 +10,9 @@ from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment import changes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
-    cluster_defaults,
     host_rules,
     layout,
     reachability,
-    security_switch,
     system,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import measured as preflight_measured
@@ -62,22 +60,18 @@ def _validate_connections(args: Mapping[str, Any], variables: Mapping[str, Any],
 def _validate_hosts(args: Mapping[str, Any], variables: Mapping[str, Any], probes: ProbesByHost) -> dict[str, Any]:
     """Run all host checks, display their notes and warnings, and return the task's result."""
     cluster = _collect_cluster(args, variables, probes)
-    # A missing security variable also causes other problems, whose advice would mislead.
-    forgotten = security_switch.forgotten(cluster.needs, cluster.facts_with_masters)
-    if forgotten:
-        return _report(forgotten, probes)
+    missing_choices = host_rules.check_choices(cluster)
+    if missing_choices:
+        return _report(missing_choices, probes)
 
     selected = host_rules.select_layout(cluster, list(layout_hosts(variables, cluster.needs, cluster.successful_probes)))
     for note in layout.notes(selected.hosts, selected.addresses):
         display.display(note)
     for note in system.platform_notes(cluster.probes):
         display.warning(note)
-    changed_defaults = cluster_defaults.changes(cluster.needs, cluster.facts)
-    if changed_defaults:
-        display.display("\n  ".join(["Changed defaults (cluster_defaults):", *changed_defaults]))
 
     switching = preflight_measured.switches_daemons(cluster.needs, cluster.probes)
-    problems = cluster_defaults.with_origin_on_hosts(cluster.needs, host_rules.check(cluster, selected))
+    problems = host_rules.check(cluster, selected)
     problems += _check_dropped_workers(args, variables, probes, switching=switching)
     failure = _report(problems, probes)
 

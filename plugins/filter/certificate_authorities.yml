@@ -6,7 +6,7 @@ DOCUMENTATION:
     - Takes each CA from the inventory or from a master, or generates it.
     - This filter is internal to the collection's roles.
   author: spark-ha contributors (!UNKNOWN)
-  positional: supplied, masters, in_run, rotate, cluster_name, turns_users_on
+  positional: supplied, masters, in_run, rotate, cluster_name, turns_users_on, turns_security_on
   options:
     _input:
       description: The loop results of the module certificate_authorities for the masters and the ZooKeeper servers.
@@ -34,6 +34,10 @@ DOCUMENTATION:
       required: true
     turns_users_on:
       description: Whether the run turns separate users on, which replaces a generated web CA.
+      type: bool
+      default: false
+    turns_security_on:
+      description: Whether the run turns security on, which replaces a generated ZooKeeper CA.
       type: bool
       default: false
 

@@ -18,6 +18,7 @@ def certificate_authorities(
     rotate: Sequence[str],
     cluster_name: str,
     turns_users_on: bool = False,
+    turns_security_on: bool = False,
 ) -> dict[str, Any]:
     """Return the PEM text of each CA in `supplied` (`authorities`), or an error message (`problem`).
 
@@ -41,9 +42,11 @@ def certificate_authorities(
     if unknown := [str(name) for name in rotate if name not in ROTATE_CHOICES]:
         return {"authorities": {}, "problem": f"certificates_rotate contains {', '.join(unknown)}. Use {', '.join(ROTATE_CHOICES)}."}
     by_kind = dict.fromkeys(supplied, hosts)
-    if turns_users_on:  # This switch stops all services that use the web CA.
-        by_kind["web"] = [replace(host, running=False) for host in hosts]
-        rotate = rotate if supplied.get("web") else [*rotate, "web_ca"]
+    # Until a switch, jobs could read keys that these CAs have signed. The switch stops all services that use the CAs.
+    exposed = {"web": turns_users_on, "zookeeper": turns_security_on}
+    for kind in filter(exposed.get, supplied):
+        by_kind[kind] = [replace(host, running=False) for host in hosts]
+        rotate = rotate if supplied[kind] else [*rotate, f"{kind}_ca"]
     try:
         now = datetime.now(UTC)
         texts = {kind: selection.select(kind, str(text or ""), by_kind[kind], rotate, cluster_name, now) for kind, text in supplied.items()}

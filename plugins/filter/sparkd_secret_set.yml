@@ -6,7 +6,7 @@ DOCUMENTATION:
     - Select sparkd's secrets and the valid REST keys.
     - This filter is internal to the collection's roles.
   author: spark-ha contributors (!UNKNOWN)
-  positional: given, rotate, now_s, overlap_s
+  positional: given, rotate, now_s, overlap_s, secure
   options:
     _input:
       description: The secrets that each host already has, in order of precedence.
@@ -28,11 +28,18 @@ DOCUMENTATION:
       description: How long a replaced REST key stays valid, in seconds. 0 removes all previous keys.
       type: float
       required: true
+    secure:
+      description: The value of cluster_secure. A secure cluster replaces the secrets of an open cluster.
+      type: bool
+      default: false
 
 EXAMPLES: |
   value: "{{ existing | spark_ha.standalone.sparkd_secret_set({}, ['rest'], now().timestamp(), 3600) }}"
 
 RETURN:
   _value:
-    description: The secrets, the content of the key file (C(rest_keys)), and whether the ZooKeeper secret changes (C(zookeeper_changed)).
+    description:
+      - The secrets, the content of the key file (C(rest_keys)), and whether the ZooKeeper secret changes (C(zookeeper_changed)).
+      - The variables that still have an open cluster's secret (C(exposed_variables)), and that cluster's ZooKeeper secret
+        (C(previous_zookeeper)).
     type: dict

@@ -8,6 +8,7 @@ import json
 import shutil
 import socket
 import time
+from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -24,6 +25,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.lab_podman imp
     sources,
     ulimit_args,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes import launcher_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import redact_urls
 
 DOCUMENTATION = r"""
@@ -108,6 +110,10 @@ host_key:
   description: The host's public ssh key, type and value.
   type: str
   returned: always
+can_limit_jobs:
+  description: Whether the host has the cgroup controllers that job limits need.
+  type: bool
+  returned: if the host is running
 reason:
   description: The reason for the change, or empty if nothing changed.
   type: str
@@ -265,7 +271,9 @@ def main() -> None:
         if "changed" in out and not changed:
             changed, reason = True, f"{p['user']}'s key was missing"
         host_key = podman("exec", p["name"], "cat", "/etc/ssh/ssh_host_ed25519_key.pub").split()
-        module.exit_json(changed=changed, reason=reason, host_key=" ".join(host_key[:2]))
+        root = Path("/proc", podman("inspect", "--format", "{{.State.Pid}}", p["name"]).strip(), "root")
+        can_limit_jobs = set(launcher_probe.NEEDED_CONTROLLERS) <= set(launcher_probe.controllers(root))
+        module.exit_json(changed=changed, reason=reason, host_key=" ".join(host_key[:2]), can_limit_jobs=can_limit_jobs)
     except LabError as error:
         module.fail_json(msg=str(error))
 

@@ -74,6 +74,7 @@ FILES = {
     "rest_keys": "rest.keys",
     "revoked": "rest.revoked",
     "zookeeper": "zookeeper.secret",
+    "previous_zookeeper": "previous-zookeeper.secret",
     "spark": "spark.secret",
     "admin": "admin.password",
     "users": "users",

@@ -17,7 +17,7 @@ from ansible.template import Templar
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import spark_layout
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import property_text, recommended
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import property_text
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, secrets_in
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import lines as preflight_lines
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import literals as preflight_literals
@@ -211,7 +211,7 @@ class InventoryReader:
         # A boolean value has no such tag, so the tag of its key is needed to find the text that the user wrote.
         scope = {**raw, **self._defaults, **self._internal, **raw, "hostvars": self._hostvars}
         evaluate = HostScope(self._loader, scope, self._specs, raw, self._sources).evaluate
-        names = (*self._specs, *CONNECTION, recommended.ZOOKEEPER_COUNT)
+        names = (*self._specs, *CONNECTION)
         results = {name: self._evaluations.get(name, scope, evaluate) for name in names if name in scope}
         for result in results.values():
             self.secrets |= result.secrets

@@ -156,12 +156,12 @@ def test_each_variable_and_each_role_has_the_same_anchor_as_on_github(page: Page
 
 @pytest.mark.slow
 @pytest.mark.parametrize("width", [375, 1400])
-def test_a_link_to_a_variable_shows_its_description_and_both_defaults(page: Page, site: str, width: int) -> None:
+def test_a_link_to_a_variable_shows_its_description_and_its_default(page: Page, site: str, width: int) -> None:
     page.set_viewport_size({"width": width, "height": 800})
     page.emulate_media(reduced_motion="reduce")
     page.goto(f"{site}/docs/reference/variables.html#spark_session_timeout_ms")
     paragraphs = page.locator("#spark-session-timeout-ms > p")
-    expect(paragraphs).to_contain_text(["ZooKeeper session timeout", "Default: 4000", 'cluster_defaults: "0.6": 12000'])
+    expect(paragraphs).to_contain_text(["ZooKeeper session timeout", "Default: 12000"])
     expect(paragraphs.last).to_be_in_viewport(timeout=30_000)
     assert paragraphs.first.bounding_box()["width"] == page.locator("article").bounding_box()["width"]
 

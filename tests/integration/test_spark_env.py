@@ -27,6 +27,15 @@ from sparkd.up import LocalCluster
 ROOT = Path(__file__).resolve().parents[2]
 AWKWARD = """a b'c"d$HOME`id`\\e#;&é"""
 WITHOUT_ARROW = ["spark.sql.execution.pythonUDF.arrow.enabled false", "spark.sql.execution.pythonUDTF.arrow.enabled false"]
+#: Each case turns on the features that it tests.
+SMALL_CLUSTER = {
+    "cluster_secure": False,
+    "spark_auto_size": False,
+    "spark_job_limits": False,
+    "spark_shuffle_service": False,
+    "spark_class_archive": False,
+    "spark_python_packages": [],
+}
 CASES: dict[str, dict[str, Any]] = {
     "zookeeper": {},
     "external": {"zookeeper_external": "z1:2181,z2:2181/chroot", "spark_zookeeper_dir": "/other"},
@@ -84,9 +93,6 @@ CASES: dict[str, dict[str, Any]] = {
     },
     "overridden": {
         "spark_daemons": "sparkd",
-        "cluster_defaults": "0.6",
-        "cluster_secure": False,
-        "spark_auto_size": False,
         "spark_defaults": {"spark.sparkd.silenceTimeout": "9s", "spark.sparkd.zookeeper.shortLease": "6s"},
         "__sparkd_secrets": {"rest": "a2V5"},
     },
@@ -144,7 +150,7 @@ def rendered(tmp_path_factory: pytest.TempPathFactory) -> Path:
         "all": {
             "hosts": {"h1": {}, "h2": {}, "h3": {}},
             "children": {**groups, "cases": {"hosts": CASES}},
-            "vars": {"spark_daemons": "apache"},
+            "vars": {"spark_daemons": "apache", **SMALL_CLUSTER},
         }
     }
     (out / "inventory.json").write_text(json.dumps(inventory))
@@ -678,18 +684,12 @@ def test_all_users_jvms_get_the_launch_mechanism_before_the_inventorys_options(r
         assert entries[path]["content"].split() == [mechanism, "-Down=1"]
 
 
-def test_the_timeouts_for_a_lost_host_are_not_properties_that_an_older_master_would_read(rendered: Path) -> None:
-    script = json.loads((rendered / "secure.json").read_text())[f"{rendered}/secure/conf/spark-env.sh"]["content"]
-    assert "SPARKD_SILENCE_TIMEOUT=5s" in script and "SPARKD_SHORT_LEASE=3000ms" in script
-    assert "silenceTimeout" not in script and "shortLease" not in script
+def test_timeouts_for_a_lost_host_that_have_no_effect_are_omitted(rendered: Path) -> None:
+    assert "-Dspark.sparkd.silenceTimeout=5s" in environment(rendered, "sparkd")["SPARK_DAEMON_JAVA_OPTS"]
+    assert "silenceTimeout" not in environment(rendered, "impatient")["SPARK_DAEMON_JAVA_OPTS"]
 
 
-@pytest.mark.parametrize("case", ["sparkd", "impatient"])
-def test_timeouts_for_a_lost_host_that_have_no_effect_are_omitted(rendered: Path, case: str) -> None:
-    assert not {"SPARKD_SILENCE_TIMEOUT", "SPARKD_SHORT_LEASE"} & environment(rendered, case).keys()
-
-
-def test_explicit_properties_override_the_recommended_timeouts_for_a_lost_host(rendered: Path) -> None:
-    assert not {"SPARKD_SILENCE_TIMEOUT", "SPARKD_SHORT_LEASE"} & environment(rendered, "overridden").keys()
+def test_explicit_properties_override_the_default_timeouts_for_a_lost_host(rendered: Path) -> None:
+    assert not re.search("silenceTimeout|shortLease", environment(rendered, "overridden")["SPARK_DAEMON_JAVA_OPTS"])
     properties = json.loads((rendered / "overridden.json").read_text())["/etc/spark/spark-defaults.conf"]["content"]
     assert "spark.sparkd.silenceTimeout 9s" in properties.splitlines()

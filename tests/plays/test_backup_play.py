@@ -267,6 +267,6 @@ def test_a_daily_backup_is_read_on_the_controller_or_on_any_master(site: Site, t
 @pytest.mark.parametrize(("options", "days"), [((), 0), (("-e", "backup_keep=14"), 2)])
 def test_with_daily_backups_only_a_scheduled_backup_becomes_old(site: Site, tmp_path: Path, options: tuple[str, ...], days: int) -> None:
     site.hold("FINISHED")
-    code, output = site.play("backup.yml", *options, backup_dir=f"{tmp_path}/backups", cluster_defaults="0.6", cluster_secure=False)
+    code, output = site.play("backup.yml", *options, backup_dir=f"{tmp_path}/backups", cluster_secure=False)
     assert code == 0, output
     assert json.loads((tmp_path / "state/sparkd/last-backup.json").read_text())["max_age_s"] == days * 86400

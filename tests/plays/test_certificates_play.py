@@ -81,7 +81,7 @@ def test_life_cycle(tmp_path: Path) -> None:
 def test_an_explicit_validity_replaces_the_recommended_ten_years(tmp_path: Path) -> None:
     cluster = Cluster(tmp_path)
     cluster.workers.clear()
-    for variables, days in (("cluster_defaults=0.6", 3650), ("cluster_defaults=0.6 certificates_validity_days=730", 730)):
+    for variables, days in (("cluster_secure=true", 3650), ("certificates_validity_days=730", 730)):
         cluster.succeed("-e", variables)
         certificate = x509.load_pem_x509_certificate(cluster.files()["m/tls/master-web.pem"])
         assert (certificate.not_valid_after_utc - certificate.not_valid_before_utc).days == days + 1  # It is backdated by a day.

@@ -13,7 +13,7 @@ from playing import ROOT, run
 
 def write(folder: Path, cluster: str, hosts: dict[str, Any], **everyone: Any) -> str:
     """Run the playbook for a cluster of workers, and return prometheus.yml. No host is contacted."""
-    given = {"cluster_name": cluster, "monitoring_dir": str(folder), **everyone}
+    given = {"cluster_name": cluster, "cluster_secure": False, "monitoring_dir": str(folder), **everyone}
     (folder / "hosts.json").write_text(json.dumps({"all": {"vars": given}, "spark_workers": {"hosts": hosts}}))
     code, output = run(folder / "hosts.json", ROOT / "playbooks/monitoring.yml")
     assert code == 0, output
@@ -51,11 +51,3 @@ def test_credentials_come_from_the_first_usable_master(tmp_path: Path) -> None:
     directories = [f"-e{name}={tmp_path}" for name in ("cluster_tls_dir", "cluster_access_dir")]
     _, output = run(tmp_path / "hosts.json", ROOT / "playbooks/monitoring.yml", "-v", *directories)
     assert "ok: [down -> usable]" in output, output
-
-
-def test_a_run_that_lacks_cluster_secure_keeps_the_credentials(tmp_path):
-    (tmp_path / "out/secure-spark").mkdir(parents=True)
-    (tmp_path / "hosts.ini").write_text("[spark_masters]\nm ansible_connection=local\n")
-    code, output = run(tmp_path / "hosts.ini", ROOT / "playbooks/monitoring.yml", "-e", f"monitoring_dir={tmp_path}/out")
-    assert code != 0 and "cluster_secure is not set" in output, output
-    assert [path.name for path in (tmp_path / "out").iterdir()] == ["secure-spark"]

@@ -27,7 +27,7 @@ GROUPS = {"spark_masters": ("a", "b"), "spark_workers": ("w",)}
 def test_masters_keep_the_previous_rest_key_after_a_rotation(tmp_path: Path) -> None:
     everyone = {
         **{"ansible_connection": "local", "ansible_python_interpreter": sys.executable, "ansible_become": False},
-        **{"spark_user": "root", "spark_group": "root", "spark_recovery_mode": "NONE"},
+        **{"spark_user": "root", "spark_group": "root", "spark_recovery_mode": "NONE", "cluster_secure": False},
         "spark_state_dir": f"{tmp_path}/{{{{ inventory_hostname }}}}",
     }
     groups = {name: {"hosts": dict.fromkeys(hosts)} for name, hosts in GROUPS.items()}
@@ -55,7 +55,7 @@ def test_masters_keep_the_previous_rest_key_after_a_rotation(tmp_path: Path) -> 
 def test_secrets_survive_the_loss_of_masters(tmp_path: Path) -> None:
     everyone = {
         **{"ansible_connection": "local", "ansible_python_interpreter": sys.executable, "ansible_become": False},
-        **{"spark_user": "root", "spark_group": "root", "spark_recovery_mode": "NONE"},
+        **{"spark_user": "root", "spark_group": "root", "spark_recovery_mode": "NONE", "cluster_secure": False},
         "sparkd_secrets_dir": f"{tmp_path}/{{{{ inventory_hostname }}}}",
         "spark_state_dir": str(tmp_path / "state"),
     }
@@ -111,13 +111,25 @@ def test_a_secure_cluster_keeps_its_secrets_out_of_the_spark_users_directory(tmp
         assert not [name for name, text in files.items() if text.strip() in output]
         return files
 
-    opened, secure = deploy(False), deploy(True)
+    opened = deploy(False)
+    unchanged = {**paths, "cluster_secure": True, "sparkd_rest_key": opened["m/secrets/rest.key"].strip()}
+    code, output = run(tmp_path / "hosts.json", tmp_path / "play.yml", "-e", json.dumps(unchanged))
+    assert code != 0 and "must not keep them: sparkd_rest_key." in " ".join(output.split())
+    assert not (tmp_path / "m/master").exists()
+
+    secure = deploy(True)
     assert {name for name in secure if "/secrets/" in name} == {"w/secrets/cluster.secret", "w/secrets/spark.secret"}
-    assert all(secure[f"m/master/{name}"] == opened[f"m/secrets/{name}"] for name in ("cluster.secret", "rest.key", "zookeeper.secret"))
+    names = ("cluster.secret", "rest.key", "zookeeper.secret")
+    assert all(secure[f"m/master/{name}"] != opened[f"m/secrets/{name}"] for name in names)
+    assert secure["m/master/previous-zookeeper.secret"] == opened["m/secrets/zookeeper.secret"]
     assert secure["m/master/users"].startswith("admin:$2b$") and secure["w/etc/access/token"] == secure["m/etc/access/token"]
     (tmp_path / "m/secrets/rest.key").write_text("written-by-an-application")
     assert deploy(True) == secure
-    assert {name: text for name, text in deploy(False).items() if "/secrets/" in name or "/secret-versions/" in name} == opened
+
+    # The store's ACLs have not changed, as after an interrupted switch. Going back must therefore keep the previous secret too.
+    reopened = deploy(False)
+    assert all(reopened[f"m/secrets/{name}"] == secure[f"m/master/{name}"] for name in (*names, "previous-zookeeper.secret"))
+    assert "w/secrets/spark.secret" not in reopened
 
 
 @pytest.mark.gate

@@ -109,7 +109,7 @@ def master(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Master:
 @pytest.mark.gate
 def test_the_timers_of_a_secure_master_are_installed_once_and_removed(master: Master) -> None:
     encrypted = {"__ansible_vault": VaultLib().encrypt(f"{URL}\n", VaultSecret(b"opens it")).decode()}
-    variables: dict[str, object] = {"cluster_defaults": "0.6", "monitoring_heartbeat_url": encrypted}
+    variables: dict[str, object] = {"monitoring_heartbeat_url": encrypted}
     assert master.deploy(variables, "--check") == []
     assert not list(master.units.iterdir())
 

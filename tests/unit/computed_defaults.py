@@ -3,7 +3,7 @@
 from typing import Any
 
 import yaml
-from inventories import PLAIN, inventory
+from inventories import DEFAULT_FEATURES, PLAIN, inventory
 from project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import job_defaults, recommended
@@ -17,8 +17,8 @@ MIGRATION = yaml.safe_load((ROOT / "roles/cluster/vars/main/main.yml").read_text
 
 
 def host_variables(cores: int = 8, gib: int = 32, **settings: Any) -> dict[str, Any]:
-    """Return a host's variables after preflight, for an inventory with cluster_defaults and `settings`."""
-    hosts = inventory(everyone={"cluster_defaults": "0.6", "spark_daemons": "sparkd", **settings})
+    """Return a host's variables after preflight, for an inventory with the defaults and `settings`."""
+    hosts = inventory(everyone=DEFAULT_FEATURES | settings)
     variables = {**PLAIN, **hosts.values[HOSTS[0]], "inventory_hostname": "a", "cluster_address": "a", "spark_worker_timeout_s": 15}
     variables |= {"cluster_master_url": "spark://a:7077", "cluster_leaving_properties": MIGRATION, "_spark_connect_jar": "/cleaner.jar"}
     request = auto_size.request(hosts, HOSTS[0])

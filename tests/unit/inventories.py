@@ -8,7 +8,6 @@ from typing import Any
 import yaml
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
 
 
@@ -25,10 +24,40 @@ for role in sorted((ROOT / "roles").iterdir()):
             SPECS.setdefault(option, {}).update(option_spec or {})
 for option_spec in (spec for spec in SPECS.values() if "{{" in str(spec.get("default"))):
     del option_spec["default"]  # The action preflight_inventory also removes computed defaults.
-LINES = load(ROOT / "roles" / "cluster" / "vars" / "main" / "main.yml")["cluster_spark_lines"]
-#: The constant defaults of an inventory without cluster_defaults.
-PLAIN = {name: value for name, value in DEFAULTS.items() if not (isinstance(value, str) and "{{" in value)}
-PLAIN |= {row.name: SPECS[row.name]["default"] for row in recommended.VARIABLES}
+CLUSTER_VARIABLES = load(ROOT / "roles" / "cluster" / "vars" / "main" / "main.yml")
+LINES = CLUSTER_VARIABLES["cluster_spark_lines"]
+#: The defaults that are not templates.
+CONSTANT = {name: value for name, value in DEFAULTS.items() if not (isinstance(value, str) and "{{" in value)}
+#: Most tests start from an open cluster without optional features, and turn on the feature that they test.
+PLAIN = CONSTANT | {
+    "cluster_secure": False,
+    "spark_auto_size": False,
+    "spark_job_limits": False,
+    "spark_queues": {},
+    "spark_shuffle_service": False,
+    "spark_backup_timer": False,
+    "spark_class_archive": False,
+    "spark_python_packages": [],
+    "spark_short_lease_ms": 0,
+    "spark_silence_timeout_s": 0,
+    "spark_silence_restarts_drivers": False,
+}
+#: The features that an inventory with only hosts gets. tests/plays/test_cluster_defaults_play.py compares them with the roles' templates.
+DEFAULT_FEATURES = {
+    "spark_daemons": "sparkd",
+    "cluster_secure": True,
+    "zookeeper_tls": True,
+    "spark_auto_size": True,
+    "spark_job_limits": True,
+    "spark_queues": {"default": {"guarantee": 100}},
+    "spark_shuffle_service": True,
+    "spark_backup_timer": True,
+    "spark_class_archive": True,
+    "spark_python_packages": ["pandas>=2.2,<3", "pyarrow>=18", "numpy>=1.23.2", "setuptools; python_version >= '3.12'"],
+    "spark_short_lease_ms": 3000,
+    "spark_silence_timeout_s": 5,
+    "spark_silence_restarts_drivers": True,
+}
 LAB = {
     "zookeeper": ["spark82", "spark83", "spark84"],
     "spark_masters": ["spark82", "spark83"],
@@ -49,9 +78,6 @@ def inventory(
     for number, host in enumerate(names):
         own[host] = {"ansible_host": f"192.168.88.{82 + number}", **(everyone or {}), **(hosts or {}).get(host, {})}
         values[host] = {**PLAIN, "spark_daemons": "apache", "cluster_address": host, **own[host]}
-        values[host][recommended.ZOOKEEPER_COUNT] = len(values[host]["zookeeper_external"] or members.get("zookeeper", ()))
-        for row in recommended.VARIABLES:  # A row's condition can read the value of an earlier row.
-            values[host] |= recommended.select([row], values[host]) | own[host]
     return preflight_model.Inventory(
         groups={"all": names, "ungrouped": [], **members}, values=values, given=own, specs=SPECS, lines=LINES, **more
     )

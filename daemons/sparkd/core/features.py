@@ -62,7 +62,7 @@ def _has_disconnect_timeout(description: DriverDescription) -> bool:
 FEATURES = (
     Feature(UPLOADS, "uploaded files", on_masters=False, needs_worker=_has_uploads),
     Feature(JOB_OPTIONS, "--retries, --exclusive and --grace-period", on_masters=True, needs_worker=_has_worker_options),
-    Feature(DEFAULTS, "spark_inherit_defaults", on_masters=True, needs_worker=_needs_host_defaults),
+    Feature(DEFAULTS, "the cluster's defaults", on_masters=True, needs_worker=_needs_host_defaults),
     Feature(DISCONNECT_TIMEOUTS, "--disconnect-timeout", on_masters=True, needs_worker=_has_disconnect_timeout),
     Feature(SCHEDULES, "schedules", on_masters=True, needs_worker=None),
 )

@@ -6,7 +6,6 @@ all:
     ha2: {ansible_host: 192.168.89.12}
     ha3: {ansible_host: 192.168.89.13}
   vars:
-    cluster_defaults: "0.7"
     spark_daemons: sparkd
     # The archives would take almost half of each new host's time, and no step changes them.
     spark_class_archive: false

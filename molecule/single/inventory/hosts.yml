@@ -3,7 +3,6 @@ all:
   hosts:
     ha1: {ansible_host: 192.168.89.11, lab_distribution: debian-13}
   vars:
-    cluster_defaults: "0.7"
     spark_daemons: sparkd
     spark_recovery_mode: ZOOKEEPER
 

@@ -11,7 +11,6 @@ all:
       ssh_trust_first_login_host_key_policy: known_hosts
       ssh_trust_first_login_known_hosts: "{{ ansible_ssh_private_key_file | dirname }}/known_hosts"
   vars:
-    cluster_defaults: "0.7"
     spark_daemons: sparkd
     # This scenario deploys twice, and the archives take almost half of a deployment's time. The gate's other clusters use them.
     spark_class_archive: false

@@ -8,8 +8,11 @@
   # Failure tests disconnect hosts on purpose, so an unreachable host must not end the play. The report accounts for missing measurements.
   ignore_unreachable: true
   tasks:
-    # Use include_role, not import_role. The role `lock` has the tag "always". If imported, it would run once for every drill in
+    # Use include_role, not import_role. These roles have the tag "always". If imported, they would run once for every drill in
     # all.yml, even for the drills that --tags excludes.
+    - name: Check the security setting
+      ansible.builtin.include_role: {name: preflight, tasks_from: security, rolespec_validate: false}
+
     - name: Lock the cluster
       ansible.builtin.include_role: {name: lock, rolespec_validate: false}
 

@@ -18,6 +18,11 @@ def for_backup(secrets: Mapping[str, str]) -> dict[str, str]:
     return {name: value for name, value in saved.items() if value and name not in ("users", "history", "revocations")}
 
 
+def is_of_open_cluster(variables: Mapping[str, Any]) -> bool:
+    """Return whether the backup that `-e @BACKUP` has loaded lacks Spark's secret, which only a secure cluster has."""
+    return not variables.get(backup_file.VARIABLES["spark"]) and "spark" not in variables.get("secrets", {})
+
+
 def in_backup(variables: Mapping[str, Any]) -> dict[str, str]:
     """Return the revocations (`revoked`) and the login names (`logins`) in the variables of `-e @BACKUP`. Raises ValueError."""
     if variables.get("what") == records_file.WHAT:

@@ -77,20 +77,15 @@ def copied(variables: Mapping[str, Any], bundle: Mapping[str, str]) -> dict[str,
     return {key: value for key, value in bundle.items() if is_inheritable(key) and not key.startswith(_OWN_PREFIXES) and key not in chosen}
 
 
-def omitted_notice(variables: Mapping[str, Any], bundle: Mapping[str, str], inherits: bool) -> str:
+def omitted_notice(variables: Mapping[str, Any], bundle: Mapping[str, str]) -> str:
     """Return a message that names the entries of spark_defaults that a bundle lacks, or an empty string."""
     defaults = recommended.spark_defaults(variables)
-    if inherits and not adaptive_defaults.keeps_cached_blocks(bundle):  # The bundle omits this timeout on purpose.
+    if not adaptive_defaults.keeps_cached_blocks(bundle):  # The bundle omits this timeout on purpose.
         defaults.pop(adaptive_defaults.CACHED_TIMEOUT, None)
     names = ", ".join(key for key in defaults if key not in bundle and not key.startswith(DAEMON_PREFIXES))
     if not names:
         return ""
-    if inherits:
-        return (
-            f"Client-mode drivers of this bundle do not get these entries of spark_defaults: {names}. A bundle copies only deployed "
-            "defaults that are not secret and do not depend on a host. If such a driver needs an entry, set it in client_spark_defaults."
-        )
     return (
-        f"The bundle's spark-defaults.conf lacks these entries of spark_defaults: {names}. To give jobs the cluster's defaults, "
-        "set spark_inherit_defaults: true, run site.yml, and write the bundle again."
+        f"Client-mode drivers of this bundle do not get these entries of spark_defaults: {names}. A bundle copies only deployed "
+        "defaults that are not secret and do not depend on a host. If such a driver needs an entry, set it in client_spark_defaults."
     )

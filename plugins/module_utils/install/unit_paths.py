@@ -31,8 +31,10 @@ RECOVERY_MARKER = ".spark-ha-recovery"
 RECOVERY_MOUNT_KEY = "X-RecoveryMount"
 #: The file in a master's spark_conf_dir with the workers' capacities, from which the deployed default sizes were computed.
 CAPACITY_RECORD = "worker-capacities.json"
-#: The file in a master's spark_conf_dir with the deployed values of cluster_defaults. The leading dot avoids names in spark_conf_files.
+#: The file in a master's spark_conf_dir that identifies the deployed defaults. The leading dot avoids names in spark_conf_files.
 DEFAULTS_RECORD = ".cluster-defaults.json"
+#: The content of that file. A return to an earlier release overwrites it, so that preflight checks the next upgrade again.
+CURRENT_DEFAULTS = '{"defaults": "0.8"}\n'
 #: The installed copy of prepare_disks.py.
 DISK_SCRIPT = "/opt/spark-ha/prepare-disks.py"
 

@@ -57,9 +57,6 @@ def check(inventory: Inventory) -> Iterator[Problem]:
         yield Problem(
             enabled, VARIABLE, "true", "Only sparkd supports computed sizes.", "remove the variable, or set spark_daemons: sparkd."
         )
-    elif not as_bool(inventory.get(enabled[0], "spark_inherit_defaults")):
-        problem = "Jobs from client bundles and the REST API would not get the computed sizes."
-        yield Problem(enabled, VARIABLE, "true", problem, "set spark_inherit_defaults: true.", warning=True)
 
 
 def request(inventory: Inventory, host: str) -> AutoSizeRequest | None:

@@ -13,7 +13,6 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.rec
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
     accounts,
     applications,
-    cluster_defaults,
     connect,
     connectors,
     defaults,
@@ -21,6 +20,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
     launcher,
     layout,
     measured,
+    new_defaults,
     paths,
     port_ranges,
     releases,
@@ -103,6 +103,12 @@ def select_layout(cluster: ProbedCluster, hosts: Sequence[layout.Host]) -> Selec
     return SelectedLayout(hosts, layout.addresses(hosts, masters), layout.order(masters))
 
 
+def check_choices(cluster: ProbedCluster) -> list[Problem]:
+    """Return the changes that the user has not chosen. They also cause other problems, whose advice would mislead."""
+    facts = cluster.facts_with_masters
+    return [*security_switch.forgotten(cluster.needs, facts), *new_defaults.evaluate(cluster.needs, facts)]
+
+
 def check(cluster: ProbedCluster, selected: SelectedLayout) -> list[Problem]:
     """Return all problems of the hosts. Add a new host check to this list."""
     needs = cluster.needs
@@ -114,7 +120,6 @@ def check(cluster: ProbedCluster, selected: SelectedLayout) -> list[Problem]:
         *foreign.evaluate(needs, cluster.successful_probes),
         *paths.evaluate(needs, cluster.successful_probes),
         *defaults.evaluate(needs, cluster.successful_probes),
-        *cluster_defaults.evaluate(needs, cluster.facts_with_masters),
         *security.evaluate(needs, cluster.facts),
         *port_ranges.evaluate(needs, cluster.facts),
         *connect.evaluate(needs, cluster.facts),
@@ -152,7 +157,8 @@ def decide(cluster: ProbedCluster, selected: SelectedLayout) -> VerdictResult:
         layout={**selected.order, "addresses": json.dumps(selected.addresses)},
         switch=bool(cluster.switch),
         stops_zookeeper=bool(cluster.switch and cluster.switch.stops_zookeeper),
-        replaces_ssh_keys=security_switch.replaces_ssh_keys(cluster.switch, needs),
+        turns_security_on=security_switch.turns_security_on(needs, cluster.facts),
+        may_turn_users_on=security_switch.may_turn_users_on(cluster.switch, needs),
         turns_users_on=security_switch.turns_users_on(needs, cluster.facts),
         secrets_differ=secrets_differ(cluster.facts_with_masters),
         fragile=applications.fragile(needs, cluster.probes),

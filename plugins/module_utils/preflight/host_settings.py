@@ -41,8 +41,6 @@ IGNORED = (
     "sparkd_user_registry",
     "spark_auth_secret",
     "spark_admin_password",
-    # The values that this variable selects are compared instead.
-    "cluster_defaults",
 )
 
 _MASTERS = ("spark_masters",)

@@ -1,37 +1,27 @@
-"""Preflight rules for spark_inherit_defaults. No I/O."""
+"""Preflight rules for the Spark properties that jobs inherit from the leader. No I/O."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_security import PRIVATE_OUTPUT
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.portability import is_inheritable, portable
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import configured
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY
 
-VARIABLE = "spark_inherit_defaults"
+#: Releases before 0.8.0 could turn the inheritance off with this variable.
+REMOVED_VARIABLE = "spark_inherit_defaults"
 
 
 def check(inventory: Inventory) -> Iterator[Problem]:
     """Find settings with which a job's properties depend on which master is the leader, or lack the workers' defaults."""
     masters = tuple(inventory.members("spark_masters"))
-    enabled = {bool(as_bool(inventory.get(host, VARIABLE))) for host in masters}
-    if len(enabled) > 1:
-        yield Problem(masters, VARIABLE, "", "The masters have different values.", "set the variable once, in group_vars/all.")
-    elif enabled == {True}:
+    if masters:
         yield from _differences(inventory, masters)
         yield from _missing_on_masters(inventory, masters)
-
-
-def advice(inventory: Inventory) -> Iterator[Problem]:
-    """Name the defaults that some jobs do not get, until the inventory sets the variable to either value."""
-    masters = tuple(inventory.members("spark_masters"))
-    if masters and VARIABLE not in inventory.given.get(masters[0], {}) and not as_bool(inventory.get(masters[0], VARIABLE)):
-        yield from _not_inherited(inventory, masters)
+        yield from _turned_off(inventory, masters[0])
 
 
 def _defaults(inventory: Inventory, host: str) -> dict[str, str]:
@@ -60,16 +50,14 @@ def _missing_on_masters(inventory: Inventory, masters: tuple[str, ...]) -> Itera
             yield Problem(workers, "spark_defaults", "", problem, "also set them for the masters, as in group_vars/all.", warning=True)
 
 
-def _not_inherited(inventory: Inventory, masters: tuple[str, ...]) -> Iterator[Problem]:
-    host = masters[0]
-    defaults = _defaults(inventory, host)
-    connectors = inventory.get(host, "spark_connectors")
-    # The worker supplies these properties on every cluster.
-    supplied = {REDACTION_KEY, *configured({}, list(map(str, connectors)) if isinstance(connectors, list) else [], defaults)}
-    if as_bool(inventory.get(host, "spark_separate_users")):
-        supplied.update(PRIVATE_OUTPUT)
-    names = [key for key in defaults if is_inheritable(key) and key not in supplied]
+def _turned_off(inventory: Inventory, master: str) -> Iterator[Problem]:
+    """Reject a request to turn the inheritance off, because ignoring it could change the results of jobs."""
+    hosts = tuple(host for host in inventory.spark_hosts() if as_bool(inventory.given[host].get(REMOVED_VARIABLE, True)) is False)
+    if not hosts:
+        return
+    names = ", ".join(filter(is_inheritable, recommended.spark_defaults(inventory.values[master])))
+    problem = "Every job now gets the cluster's Spark properties, however it is submitted."
     if names:
-        problem = f"Jobs from client bundles and the REST API do not get these entries of spark_defaults: {', '.join(names)}."
-        fix = f"set {VARIABLE}: true, which can change the results of those jobs; or set it to false to keep their settings."
-        yield Problem(masters, VARIABLE, "not set", problem, fix, warning=True)
+        problem += f" Jobs from client bundles and the REST API would gain these properties: {names}."
+    fix = "remove the variable. If a job must not get a property, set another value in that job, or remove it from spark_defaults."
+    yield Problem(hosts, REMOVED_VARIABLE, "false", problem, fix)

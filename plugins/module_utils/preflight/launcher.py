@@ -8,6 +8,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue impo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.runtimes import version_tuple
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.launcher_probe import NEEDED_CONTROLLERS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import LauncherRequest, NeedsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
 
@@ -48,7 +49,7 @@ def evaluate(needs: NeedsByHost, probes: ProbesByHost, stops_all: bool) -> Itera
             yield Problem((host,), LIMITS, "true", problem, f"run site.yml once with -e {LIMITS}=false, and then without that option.")
         if not need["code"]:
             continue
-        if need["limits"] and (missing := [name for name in ("memory", "cpu") if name not in found["controllers"]]):
+        if need["limits"] and (missing := [name for name in NEEDED_CONTROLLERS if name not in found["controllers"]]):
             problem = f"The host cannot enforce limits, because these cgroup controllers are missing or read-only: {', '.join(missing)}."
             fix = f"enable the controllers on the kernel's command line or in the container's options, or set {LIMITS}: false."
             yield Problem((host,), LIMITS, "true", problem, fix)

@@ -10,12 +10,12 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
     accounts,
     auto_size,
-    cluster_defaults,
     connectors,
     foreign,
     host_settings,
     launcher,
     network_ports,
+    new_defaults,
     port_ranges,
     security_switch,
 )
@@ -154,7 +154,7 @@ def _profile(inventory: Inventory, name: str) -> Profile:
         network=network_ports.request(inventory, name),
         sizes=preflight_defaults.request(inventory, name),
         auto_size=auto_size.request(inventory, name),
-        cluster_defaults=cluster_defaults.request(inventory, name),
+        new_defaults=new_defaults.request(inventory, name),
         storage=preflight_paths.request(inventory, name),
         java_home=host.text("java_home"),
         java_version=as_int(host.get("java_version")) or 0,

@@ -16,7 +16,6 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
     accounts,
     auto_size,
-    cluster_defaults,
     connectors,
     host_loss,
     inheritance,
@@ -81,10 +80,6 @@ _CHROOT = re.compile(r"^(/[^/\s,]+)+$")
 
 def check(inventory: Inventory) -> list[Problem]:
     """Return all problems of an inventory, with warnings last. Add a new inventory check to this list."""
-    # Many defaults depend on this variable, so the other checks would report misleading problems.
-    wrong_versions = list(cluster_defaults.check(inventory))
-    if wrong_versions:
-        return wrong_versions
     insecure = security_settings.check(inventory)
     reported = {problem.variable for problem in insecure if not problem.warning}
     found = [
@@ -123,7 +118,6 @@ def check(inventory: Inventory) -> list[Problem]:
     ]
     reported = {problem.variable for problem in found}
     found += [problem for problem in meanings.check(inventory) if problem.variable not in reported]
-    found = [cluster_defaults.with_origin(inventory, problem) for problem in found]
     return sorted(found, key=lambda problem: problem.warning)
 
 

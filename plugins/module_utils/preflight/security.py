@@ -60,7 +60,8 @@ def _apache(inventory: Inventory) -> Iterator[Problem]:
                 f"set {variable}: false to keep Apache's daemons without this protection. Otherwise set spark_daemons: sparkd. "
                 f"On an existing cluster, first run ansible-playbook playbooks/migrate.yml -e migrate_to=sparkd -e {variable}=false."
             )
-            yield Problem(tuple(hosts), variable, "true", f"This setting needs sparkd, because {reason}.", fix)
+            value = "true" if variable in inventory.given[hosts[0]] else "true by default"
+            yield Problem(tuple(hosts), variable, value, f"This setting needs sparkd, because {reason}.", fix)
             return
 
 

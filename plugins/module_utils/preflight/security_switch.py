@@ -83,7 +83,31 @@ def _store(inventory: Inventory, host: str) -> str:
 
 
 def forgotten(needs: NeedsByHost, facts: FactsByHost) -> list[Problem]:
-    """Return a problem for each unset variable whose default would turn off a protection of the deployed hosts."""
+    """Return a problem for each unset variable whose default would change the security of the deployed hosts."""
+    return [*_open_by_omission(needs, facts), *_turned_off_by_omission(needs, facts)]
+
+
+def _open_by_omission(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+    """Reject the default for an open cluster, because the switch would stop the cluster and lock out its clients."""
+    hosts = tuple(host for host in _open_hosts(needs, facts) if "cluster_secure" in needs[host]["security"]["unset"])
+    if hosts:
+        runs_apache = any("apache" in facts[host]["daemons"].values() for host in hosts)
+        fix = security.open_cluster_fix("apache" if runs_apache else needs[hosts[0]]["security"]["daemons"])
+        yield Problem(hosts, "cluster_secure", "not set", security.OPEN_CLUSTER, f"{fix}.")
+
+
+def _deciding_hosts(needs: NeedsByHost, facts: FactsByHost) -> list[str]:
+    """Return the hosts that determine the cluster's deployed settings. A worker that missed a switch only needs a restart."""
+    deployed = [host for host, found in facts.items() if found["security"] and needs.get(host) and found["security"]["services"]]
+    return [host for host in deployed if "master" in facts[host]["security"]["services"]] or deployed
+
+
+def _open_hosts(needs: NeedsByHost, facts: FactsByHost) -> list[str]:
+    # The units of a hand-built cluster can have the same names.
+    return [host for host in _deciding_hosts(needs, facts) if facts[host]["layout"]["has_spark"] and not facts[host]["security"]["secure"]]
+
+
+def _turned_off_by_omission(needs: NeedsByHost, facts: FactsByHost) -> list[Problem]:
     hosts: dict[str, list[str]] = {}
     for host, found in facts.items():
         if (state := found["security"]) and needs.get(host):
@@ -101,9 +125,6 @@ def forgotten(needs: NeedsByHost, facts: FactsByHost) -> list[Problem]:
 def find(needs: NeedsByHost, facts: FactsByHost) -> Switch | None:
     """Return the switch that the inventory requires, or None if the services can restart one at a time."""
     deployed = {host: found["security"] for host, found in facts.items() if found["security"] and needs.get(host)}
-    # The masters determine the cluster's settings. A worker that missed a switch only needs a restart.
-    masters = [host for host, state in deployed.items() if "master" in state["services"]]
-    deciding = masters or [host for host, state in deployed.items() if state["services"]]
     servers = [host for host, state in deployed.items() if state["zookeeper_tls"] not in (None, needs[host]["security"]["zookeeper_tls"])]
     unfinished = [host for host, state in deployed.items() if state["unfinished"]]
     if unfinished:
@@ -111,16 +132,23 @@ def find(needs: NeedsByHost, facts: FactsByHost) -> Switch | None:
         return Switch(
             "cluster_secure", str(secure).lower(), "Finishing the interrupted change of the security settings", True, resumed=True
         )
-    for host in deciding:
+    # The jobs of an open cluster could read the masters' keys for ZooKeeper, so the servers restart with a new CA.
+    replaces_ca = any(needs[host]["security"]["zookeeper_tls"] for host in deployed) and turns_security_on(needs, facts)
+    for host in _deciding_hosts(needs, facts):
         if change := _change(needs[host]["security"], deployed[host]):
-            return Switch(*change, stops_zookeeper=bool(servers))
+            return Switch(*change, stops_zookeeper=bool(servers) or replaces_ca)
     if servers:
         tls = needs[servers[0]]["security"]["zookeeper_tls"]
         return Switch("zookeeper_tls", str(tls).lower(), f"Turning ZooKeeper's TLS {'on' if tls else 'off'}", True)
     return None
 
 
-def replaces_ssh_keys(switch: Switch | None, needs: NeedsByHost) -> bool:
+def turns_security_on(needs: NeedsByHost, facts: FactsByHost) -> bool:
+    """Return whether the run secures an open cluster. Until then, jobs could read the ssh keys of spark_user and the masters' keys."""
+    return any(needs[host]["security"]["secure"] for host in _open_hosts(needs, facts))
+
+
+def may_turn_users_on(switch: Switch | None, needs: NeedsByHost) -> bool:
     """Return whether a switch may turn separate users on. Until then, jobs could read the ssh keys of spark_user."""
     wanted = any(need["security"]["users"] for need in needs.values() if need)
     return wanted and switch is not None and switch.variable in ("cluster_secure", "spark_separate_users")
@@ -128,9 +156,8 @@ def replaces_ssh_keys(switch: Switch | None, needs: NeedsByHost) -> bool:
 
 def turns_users_on(needs: NeedsByHost, facts: FactsByHost) -> bool:
     """Return whether the run turns separate users on, or finishes a switch that did. Until then, jobs could read the hosts' TLS keys."""
-    states = [found["security"] for host, found in facts.items() if found["security"] and needs.get(host)]
-    deciding = [state for state in states if "master" in state["services"]] or [state for state in states if state["services"]]
-    return replaces_ssh_keys(find(needs, facts), needs) and any(state["separating"] or not state["users"] for state in deciding)
+    states = [facts[host]["security"] for host in _deciding_hosts(needs, facts)]
+    return may_turn_users_on(find(needs, facts), needs) and any(state["separating"] or not state["users"] for state in states)
 
 
 def _change(wanted: SecurityRequest, deployed: SecurityFacts) -> tuple[str, str, str] | None:

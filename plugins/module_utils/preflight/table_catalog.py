@@ -6,18 +6,14 @@ import re
 from collections.abc import Iterator
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settings import GROUP
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import WAREHOUSE_KEY
-from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog.settings import NO_CATALOG, PASSWORD_VARIABLE, URL_VARIABLE
 
 MANUAL = "docs/data.md#one-catalog"
-#: From this version of cluster_defaults on, a cluster with Connect servers and a warehouse must decide about its catalog.
-DECISION_REQUIRED_SINCE = "0.7"
 _EXAMPLE = "postgresql://USER@HOST[:PORT][,HOST]/DATABASE"
 #: Each of these properties selects another database or server than spark_catalog_url.
 _CONNECTION_KEYS = (
@@ -64,9 +60,6 @@ def _check_other_variables(inventory: Inventory, hosts: tuple[str, ...]) -> Iter
     if not inventory.get(host, "spark_warehouse_dir"):
         problem = "The catalog would record a driver's temporary directory as the location of all tables."
         yield Problem(hosts, "spark_warehouse_dir", "not set", problem, f"set it to a shared directory or a URL; see {MANUAL}.")
-    if inventory.get(host, "spark_daemons") == "sparkd" and not as_bool(inventory.get(host, "spark_inherit_defaults")):
-        problem = "Jobs from client bundles and the REST API would not get the catalog."
-        yield Problem(hosts, "spark_inherit_defaults", "false", problem, "set spark_inherit_defaults: true.", warning=True)
 
 
 def _check_properties(inventory: Inventory, hosts: tuple[str, ...]) -> Iterator[Problem]:
@@ -93,8 +86,7 @@ def _check_temporary_catalog(inventory: Inventory, hosts: tuple[str, ...]) -> It
         "a missing Delta Lake table, such as an incremental dbt model, replaces all earlier rows of that table and reports success."
     )
     fix = f"set {URL_VARIABLE} as in {MANUAL}. If programs use tables only by their paths, set {URL_VARIABLE}: {NO_CATALOG}."
-    is_required = bool(servers) and recommended.includes(inventory.values[affected[0]], DECISION_REQUIRED_SINCE)
-    yield Problem(affected, URL_VARIABLE, "not set", problem, fix, warning=not is_required)
+    yield Problem(affected, URL_VARIABLE, "not set", problem, fix, warning=not servers)
 
 
 def _properties(inventory: Inventory, host: str) -> dict[str, str]:

@@ -7,7 +7,6 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict, as_float, as_int, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import reachability, unused
@@ -118,15 +117,9 @@ def _types(inventory: Inventory) -> Iterable[Problem]:
     """Find values of the wrong type, out of range or not among the choices."""
     for name in inventory.specs:
         for value, hosts in inventory.by_value(name, inventory.cluster_hosts() or inventory.hosts):
-            trouble = check_value(name, value, _spec_of_host(inventory, hosts[0], name))
+            trouble = check_value(name, value, inventory.specs[name])
             if trouble:
                 yield Problem(hosts, name, show(name, value), *trouble)
-
-
-def _spec_of_host(inventory: Inventory, host: str, name: str) -> Mapping[str, Any]:
-    """Return a variable's specification with the default that applies to a host, which the messages suggest."""
-    defaults = recommended.select(recommended.VARIABLES, inventory.values[host])
-    return {**inventory.specs[name], "default": defaults[name]} if name in defaults else inventory.specs[name]
 
 
 def check_value(name: str, value: Any, spec: Mapping[str, Any]) -> tuple[str, str] | None:

@@ -39,6 +39,10 @@ class Host:
         """The state of each systemd unit, by name."""
         return self.part("units")
 
+    def is_installed(self, name: str) -> bool:
+        """Return whether the host has a unit."""
+        return name in self.units and self.units[name]["load"] != "not-found"
+
     def is_running(self, name: str) -> bool:
         """Return whether a unit runs, or systemd is starting it."""
         unit = self.units.get(name, {})

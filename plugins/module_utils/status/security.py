@@ -15,6 +15,10 @@ Probes = Mapping[str, Mapping[str, Any]]
 
 #: The variables that only an explicit false may turn off, each with a certificate file that exists only while the variable is true.
 PROTECTIONS = {"cluster_secure": "web.pem", "spark_separate_users": "application-web.pem", "zookeeper_tls": "zookeeper.pem"}
+#: No playbook acts on an open cluster until its inventory sets cluster_secure.
+OPEN_CLUSTER = "The deployed cluster is open, but the default is a secure cluster."
+#: A host gets its certificates before it gets one of these units.
+SPARK_UNITS = ("spark-master.service", "spark-worker.service", "spark-history.service", "spark-connect.service")
 SERVICES = {
     "master": "the master's web UI",
     "rest": "the REST API",
@@ -32,14 +36,26 @@ def protections(installed: Collection[Mapping[str, Any]]) -> list[str]:
 def forgotten(deployed: Collection[str], unset: Collection[str], secure: bool) -> str:
     """Return the variable whose default would turn off a deployed protection, or "". ``secure`` is this run's cluster_secure."""
     # An explicit `cluster_secure: false` also turns off the two settings that depend on it.
-    name = "spark_separate_users" if secure else "cluster_secure" if "cluster_secure" in deployed else "zookeeper_tls"
+    if not secure and "cluster_secure" in deployed:
+        return ""
+    name = "spark_separate_users" if secure else "zookeeper_tls"
     return name if name in deployed and name in unset else ""
 
 
 def forgotten_fix(name: str) -> str:
     """Return the fix for a variable that `forgotten` has returned."""
-    restore = " restore cluster_defaults if it was removed," if name == "cluster_secure" else ""
-    return f"pass the missing -e option or group_vars file,{restore} or set {name}: true. To turn the setting off, set {name}: false"
+    return f"pass the missing -e option or group_vars file, or set {name}: true. To turn the setting off, set {name}: false"
+
+
+def open_cluster_fix(daemons: str) -> str:
+    """Return the choices for an open cluster whose inventory does not set cluster_secure."""
+    keep = "set cluster_secure: false to keep the cluster open, so that any client that reaches a master can run code"
+    if daemons == "apache":
+        return f"{keep}. The Apache daemons cannot run a secure cluster"
+    return (
+        f"{keep}. Or set cluster_secure: true, and run ansible-playbook site.yml, which stops the cluster and replaces all credentials; "
+        "see docs/security.md#turn-security-on-or-off"
+    )
 
 
 def _earliest(probes: Probes) -> Iterator[tuple[str, Mapping[str, Any]]]:
@@ -87,6 +103,7 @@ def expiry_warnings(probes: Probes, now_s: float) -> list[str]:
 
 def rotation_warnings(probes: Probes, zookeeper_secret_matters: bool) -> Iterator[str]:
     """Yield a warning for the secrets that submitted code could read while the cluster was open, and that are still valid."""
+    # Stored by 0.7.0 or earlier: these releases turned security on without replacing the secrets.
     names = {name for probe in probes.values() for name in probe.get("unrotated", ())}
     cause = "submitted code could read these secrets while the cluster was open, and they are still valid"
     if rotate := [name for name in ("rest", "cluster") if name in names]:

@@ -23,7 +23,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_file
 EXPIRY_FILE = Path("/etc/spark-ha/tls/expiry.json")
 #: Master and ZooKeeper hosts have this file from the start of a switch until all services run again.
 SWITCH_MARKER = "/var/lib/spark-ha/switching"
-#: When security is turned on, the masters get this file. It has the SHA-256 of each secret that submitted code could read until then.
+#: Stored by 0.7.0 or earlier: when security was turned on, the masters got the SHA-256 of each secret that submitted code could read.
 OPEN_SECRETS_FILE = Path("/etc/spark-master/open-secrets.json")
 #: When separate users are turned on, the masters get this file, which has the same format.
 SHARED_SECRETS_FILE = OPEN_SECRETS_FILE.with_name("shared-secrets.json")

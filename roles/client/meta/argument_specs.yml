@@ -39,7 +39,6 @@ argument_specs:
         default: []
       client_spark_defaults:
         description: >-
-          Additional properties for the bundle's spark-defaults.conf. They override the cluster's defaults, which the bundle gets
-          with spark_inherit_defaults.
+          Additional properties for the bundle's spark-defaults.conf. They override the cluster's defaults.
         type: dict
         default: {}

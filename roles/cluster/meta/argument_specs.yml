@@ -9,18 +9,12 @@ argument_specs:
       cluster_name:
         description: Name of the cluster. It appears in reports and is used to confirm destructive commands. Sets spark.sparkd.clusterName.
         default: spark
-      cluster_defaults:
-        description: >-
-          Version of the recommended defaults, such as "0.7". They turn on security, computed sizes, job limits and dynamic allocation,
-          and explicit variables override them. An empty string selects no version, without the warning of a first deployment.
-        type: raw
-        default: ""
       cluster_secure:
         description: >-
-          Authenticate and encrypt all connections, require logins for the web UI and the REST API, and run the masters as their own user
-          (sparkd only). A change restarts all services together.
+          Authenticate and encrypt all connections, require logins for the web UI and the REST API, and run the masters as their own user.
+          With false, any client that reaches a master can run code. The Apache daemons need false. A change stops the whole cluster.
         type: bool
-        default: false
+        default: true
       zookeeper_tls:
         description: >-
           Connect to ZooKeeper with TLS and a client certificate. The default is the value of cluster_secure.
@@ -32,7 +26,7 @@ argument_specs:
           Number of days for which a certificate is valid. A change renews the certificates. Set 730 for browsers on Apple's systems, which
           reject server certificates that are valid for more than 825 days.
         type: int
-        default: 730
+        default: 3650
       spark_master_user:
         description: User that runs the masters of a secure cluster. Its group has the same name.
         default: spark-master
@@ -82,19 +76,16 @@ argument_specs:
       spark_auto_size:
         description: >-
           Compute each worker's offer, and the default sizes of drivers and executors, from the hosts' cores, memory and services (sparkd
-          only). Explicit values in spark_worker_cores, spark_worker_memory and spark_defaults take precedence.
+          only). Explicit values in spark_worker_cores, spark_worker_memory and spark_defaults take precedence. With false, an executor takes
+          all free cores of a worker unless spark.executor.cores is set.
         type: bool
-        default: false
-      spark_inherit_defaults:
-        description: >-
-          Give every job the cluster's spark_defaults, also if it comes from a client bundle, the REST API or the Python client. Turning
-          this on can change the results of such jobs. With the Apache daemons, it affects only client bundles.
-        type: bool
-        default: false
+        default: !unsafe "{{ spark_daemons == 'sparkd' }}"
       spark_job_limits:
-        description: Limit the memory of each driver and executor, and share the CPUs in proportion to their cores (sparkd only).
+        description: >-
+          Limit the memory of each driver and executor, and share the CPUs in proportion to their cores (sparkd only). The workers need the
+          cgroup controllers `memory` and `cpu`. With false, one job can exhaust its host's memory. A change restarts masters and workers.
         type: bool
-        default: false
+        default: !unsafe "{{ spark_daemons == 'sparkd' }}"
       spark_jobs_group:
         description: Unix group of the accounts that may run drivers and executors, if spark_separate_users or spark_job_limits is true.
         default: spark-jobs
@@ -176,16 +167,17 @@ argument_specs:
       spark_python_packages:
         description: >-
           Python packages for drivers, executors, shells and Connect servers, as requirements such as `pandas>=2.2,<3`. The controller
-          resolves them once, and every host gets the same versions in an environment that is based on spark_python.
+          resolves them once, and every host gets the same versions in an environment that is based on spark_python. The default has pandas,
+          pyarrow and numpy for pandas UDFs. It is empty if spark_python is set, because the packages would hide that Python's own packages.
         type: list
         elements: str
-        default: []
+        default: !unsafe "{{ cluster_pandas_packages if spark_python | default(cluster_python, true) == cluster_python else [] }}"
       spark_class_archive:
         description: >-
           Build a class data archive (AppCDS) on each host, with which drivers and executors start faster. Changing this variable restarts
           the daemons.
         type: bool
-        default: false
+        default: true
       spark_connectors:
         description: >-
           Connectors for all applications, with their dependencies. An entry is s3, iceberg, delta, delta-connect, kafka, postgresql, or
@@ -224,10 +216,11 @@ argument_specs:
         elements: str
       spark_shuffle_service:
         description: >-
-          Run the external shuffle service on the worker hosts, and set spark.shuffle.service.enabled in spark-defaults.conf.
-          With sparkd it runs as the separate unit spark-shuffle.service. With Apache's daemons it is embedded in each Worker.
+          Run the external shuffle service on the worker hosts, and set spark.shuffle.service.enabled in spark-defaults.conf. The service
+          keeps the shuffle files of released and preempted executors available. With sparkd it runs as the separate unit
+          spark-shuffle.service. With Apache's daemons it is embedded in each Worker.
         type: bool
-        default: false
+        default: true
       spark_history_dir:
         description: >-
           Event log directory, used if the group spark_history has hosts. It must be a Hadoop URL or a directory that is mounted on all
@@ -264,9 +257,10 @@ argument_specs:
         description: >-
           Queues by name (sparkd only). A queue has the settings guarantee (default 0) and maximum (default 100), which are percentages of
           the cluster's cores and memory; order (fifo or fair); and preemptible (default false). The queue `default` always exists, and its
-          guarantee defaults to the rest of the cluster. A change restarts only the masters.
+          guarantee defaults to the rest of the cluster. With an empty mapping, small jobs can overtake a large executor forever. A change
+          restarts only the masters.
         type: dict
-        default: {}
+        default: !unsafe "{{ {'default': {'guarantee': 100} } if spark_daemons == 'sparkd' else {} }}"
       spark_max_queued_drivers_per_user:
         description: >-
           Number of queued drivers at which a user's further submissions are rejected. 0 means no limit. Passed to sparkd as
@@ -386,7 +380,7 @@ argument_specs:
           Back up the records daily on each master, and keep 14 files for each cluster id. Needs sparkd in recovery mode ZOOKEEPER or
           FILESYSTEM.
         type: bool
-        default: false
+        default: !unsafe "{{ spark_daemons == 'sparkd' and spark_recovery_mode != 'NONE' }}"
       monitoring_heartbeat_url:
         description: >-
           Secret URL that each master requests every 5 minutes while `sparkd check` passes. Needs sparkd and its REST API.
@@ -510,49 +504,51 @@ argument_specs:
         description: >-
           Seconds after which executors are replaced if their host does not answer even TCP probes (sparkd only). A host that is paused or
           unreachable for longer loses its executors. 0 means spark_worker_timeout_s, which is also the maximum, and which always applies to
-          the working executors of a restarting worker. Sets spark.sparkd.silenceTimeout and SPARKD_SILENCE_TIMEOUT.
+          the working executors of a restarting worker. The default is 0 unless the state store has several ZooKeeper servers, because the
+          leader could otherwise mistake a failure of its own network for lost hosts. Sets spark.sparkd.silenceTimeout and
+          SPARKD_SILENCE_TIMEOUT.
         type: int
-        default: 0
+        default: !unsafe "{{ 5 if cluster_has_sparkd_with_zookeeper and cluster_zookeeper_count != 1 else 0 }}"
       spark_silence_restarts_drivers:
         description: >-
           Whether spark_silence_timeout_s also applies to drivers (sparkd only). The worker of a lost or paused host is then DEAD, and its
           supervised drivers restart elsewhere, without waiting for spark_worker_timeout_s. Sets spark.sparkd.silenceRestartsDrivers and
           SPARKD_SILENCE_RESTARTS_DRIVERS.
         type: bool
-        default: false
+        default: !unsafe "{{ cluster_has_sparkd_with_zookeeper and cluster_option.spark_silence_timeout_s > 0 }}"
       spark_short_lease_ms:
         description: >-
           Lease of sparkd's leader while ZooKeeper responds quickly, in milliseconds. If the leader's host is lost or paused, a standby
           takes over after this time. The minimum is 1000. With 0, and for five minutes after a slow response, the lease is 0.75 times
           spark_session_timeout_ms, which is also the maximum. Sets spark.sparkd.zookeeper.shortLease and SPARKD_SHORT_LEASE.
         type: int
-        default: 0
+        default: !unsafe "{{ 3000 if cluster_has_sparkd_with_zookeeper else 0 }}"
       spark_session_timeout_ms:
         description: >-
           ZooKeeper session timeout of sparkd's masters, in milliseconds. If the leader's host is lost, a standby takes over 0.75 times this
           timeout after the leader's last write, or sooner with spark_short_lease_ms. Sets spark.sparkd.zookeeper.sessionTimeout.
         type: int
-        default: 4000
+        default: 12000
       zookeeper_session_timeout_max_ms:
         description: >-
           Maximum ZooKeeper session timeout in milliseconds. It caps the 60 s that Apache's Master requests. Sets maxSessionTimeout in
           zoo.cfg.
         type: int
-        default: 6000
+        default: 12000
       zookeeper_init_limit:
         description: Number of ticks that a follower may take to connect to the leader and synchronize. Sets initLimit in zoo.cfg.
         type: int
-        default: 10
+        default: 30
       zookeeper_sync_limit:
         description: Number of ticks that a follower may lag before the leader drops it. Sets syncLimit in zoo.cfg.
         type: int
-        default: 5
+        default: 10
       zookeeper_leader_timeout_ms:
         description: >-
           Milliseconds after which the followers leave a silent ZooKeeper leader and elect another. A slow disk does not make the leader
           silent, but a paused host does. The minimum is two ticks. With 0, or with ZooKeeper 3.5, only zookeeper_sync_limit applies.
         type: int
-        default: 0
+        default: 4000
       java_home:
         description: JAVA_HOME of an existing JRE on the hosts. If empty, a JRE is found or installed. Sets JAVA_HOME.
         type: str
@@ -652,6 +648,12 @@ argument_specs:
         description: >-
           Allow a change that loses active drivers or schedules. Examples are a planned leader change with Apache's daemons, and a move of
           the state store.
+        type: bool
+        default: false
+      accept_new_defaults:
+        description: >-
+          Let site.yml apply the current defaults to a cluster that a release before 0.8.0 deployed with other defaults. Read the changelog
+          first, and set it with -e for one run.
         type: bool
         default: false
       accept_application_loss:

@@ -16,6 +16,9 @@
   tags: [always]
 
 # No host is contacted before the confirmation.
+- name: Check the security setting
+  ansible.builtin.import_role: {name: preflight, tasks_from: security, rolespec_validate: false}
+
 - name: Lock the cluster
   ansible.builtin.import_role: {name: lock, rolespec_validate: false}
 

@@ -13,4 +13,5 @@ lab_cpus: 0 # CPU limit of a host, in cores. 0 means no limit.
 lab_dir: "{{ ansible_ssh_private_key_file | default(cluster_output_dir ~ '/.lab/' ~ lab_name ~ '/id_ed25519') | dirname }}"
 lab_user: "{{ ansible_user | default('admin') }}" # User in the image that logs in with the lab's ssh key and can use sudo.
 lab_boot_timeout_s: 90 # How long a host may take to boot, in seconds.
+lab_no_limits_file: "" # File of variables that turns off spark_job_limits.
 lab_purge: false # Also remove the images and the download cache when the lab is removed.

@@ -51,6 +51,11 @@ argument_specs:
         description: How long a host may take to boot, in seconds.
         type: int
         default: 90
+      lab_no_limits_file:
+        description: >-
+          File of variables that turns off spark_job_limits. It is written if this machine cannot give the hosts the cgroup controllers
+          for job limits, and removed otherwise. `make cluster` names a file in the inventory. If empty, preflight rejects such hosts.
+        default: ""
       lab_purge:
         description: Also remove the images and the download cache when the lab is removed.
         type: bool

@@ -29,3 +29,8 @@
 - name: Create the network, ssh key and hosts
   ansible.builtin.import_tasks: hosts.yml
   tags: [lab_run]
+
+- name: Turn off job limits if the hosts cannot enforce them
+  when: lab_no_limits_file is truthy and not ansible_check_mode
+  ansible.builtin.import_tasks: limits.yml
+  tags: [lab_run]

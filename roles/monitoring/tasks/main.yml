@@ -66,15 +66,6 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   tags: [monitoring_configure]
   block:
-    - name: Reject a run that lacks cluster_secure
-      when:
-        - not cluster_option.cluster_secure and 'cluster_secure' not in hostvars[inventory_hostname]
-        - _monitoring_secure_dir | expanduser is directory
-      ansible.builtin.fail:
-        msg: >-
-          cluster_secure is not set, but {{ _monitoring_secure_dir }} has a secure cluster's credentials. Pass the missing -e option or
-          group_vars file. To remove the credentials, set cluster_secure: false.
-
     - name: Copy the Grafana dashboard
       ansible.builtin.copy:
         src: "{{ _monitoring_examples }}/grafana"

@@ -7,6 +7,7 @@ argument_specs:
         together, each with the variable, its value and the fix. Gathers the facts that later roles use.
       - tasks/reachable.yml only tests the connections. Like tasks/hosts.yml, it drops unreachable worker-only hosts from the run.
       - tasks/masters.yml reads the masters' security settings, for playbooks that run tasks/hosts.yml only on other hosts.
+      - tasks/security.yml stops the other playbooks on an open cluster whose inventory does not set cluster_secure.
       - tasks/network.yml tests the connections between the hosts, after tasks/hosts.yml.
     options:
       preflight_min_memory_mb:

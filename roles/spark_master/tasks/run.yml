@@ -9,6 +9,10 @@
     files: >-
       {{ _spark_master_latchkeeper_paths if spark_daemons == 'sparkd' else [_spark_master_latchkeeper_unit_file, _spark_master_record] }}
 
+- name: Protect the state store with the new ZooKeeper secret
+  when: cluster_is_master and __sparkd_secrets.previous_zookeeper | default('') is truthy and not ansible_check_mode
+  ansible.builtin.include_tasks: {file: store_secret.yml, apply: {any_errors_fatal: true}}
+
 - name: Keep the cluster id and the epoch if the state store moves
   when: spark_daemons == 'sparkd'
   ansible.builtin.include_tasks: place.yml

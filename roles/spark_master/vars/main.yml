@@ -95,8 +95,9 @@ _spark_master_removed: >-
   {{ __spark_master_store.content | default('') | spark_ha.standalone.service_removed_masters(
        cluster_masters | spark_ha.standalone.endpoints(hostvars, 'spark_master_port'), cluster_option.spark_forget_masters) }}
 _spark_master_mark: "{{ hostvars[_spark_master_moved | first].__spark_master_mark.stdout | from_json }}"
+_spark_master_previous_secret: "{{ cluster_master_secrets_dir }}/previous-zookeeper.secret"
 _spark_master_separates: >-
-  {{ __preflight_verdict.replaces_ssh_keys | default(false) and cluster_has_spark and 'preflight_without_python' not in group_names }}
+  {{ __preflight_verdict.may_turn_users_on | default(false) and cluster_has_spark and 'preflight_without_python' not in group_names }}
 
 # The servers are sorted, so that another order of the inventory restarts no master.
 _spark_master_other_servers: "{{ cluster_ensemble | reject('eq', inventory_hostname) | sort }}"

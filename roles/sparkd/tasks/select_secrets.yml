@@ -65,8 +65,17 @@
     __sparkd_secrets: >-
       {{ __sparkd_current.known | spark_ha.standalone.sparkd_secret_set(
            _sparkd_given, cluster_option.sparkd_rotate, now().timestamp(),
-           cluster_option.sparkd_rest_overlap_s if __sparkd_current.allows_overlap else 0) }}
+           cluster_option.sparkd_rest_overlap_s if __sparkd_current.allows_overlap else 0, cluster_option.cluster_secure) }}
   no_log: true
+
+- name: Reject the secrets of an open cluster
+  run_once: true
+  when: __sparkd_secrets.exposed_variables | length > 0
+  ansible.builtin.fail:
+    msg: >-
+      Jobs could read these secrets while the cluster was open, so a secure cluster must not keep them:
+      {{ __sparkd_secrets.exposed_variables | join(', ') }}. No secret was changed. Give each variable a new value, or remove it to get a
+      generated secret. If spark_rest_filters has a secretKey, that key takes the place of sparkd_rest_key.
 
 - name: Select or generate Spark's secret, the logins and the tokens
   when: cluster_option.cluster_secure

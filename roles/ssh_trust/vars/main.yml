@@ -4,4 +4,6 @@
 _ssh_trust_peers: >-
   {{ __ssh_trust_peers if __ssh_trust_peers is defined
      else groups | spark_ha.standalone.ssh_peers_json(hostvars, ansible_play_batch, '__ssh_trust_key', cluster_layout) }}
-_ssh_trust_rotate: "{{ cluster_option.ssh_trust_rotate or __preflight_verdict.replaces_ssh_keys | default(false) }}"
+_ssh_trust_rotate: >-
+  {{ cluster_option.ssh_trust_rotate
+     or __preflight_verdict.turns_security_on | default(false) or __preflight_verdict.may_turn_users_on | default(false) }}

@@ -29,6 +29,11 @@ SETTINGS = {
     "cluster_name": "bench",
     "lab_name": "bench",
     "lab_subnet": f"{SUBNET}.0/24",
+    # Thirty hosts with the JVMs and the Python packages of the defaults would not fit on one machine.
+    "cluster_secure": False,
+    "spark_shuffle_service": False,
+    "spark_class_archive": False,
+    "spark_python_packages": [],
     # Many hosts share few cores.
     "lab_boot_timeout_s": 300,
     "ssh_trust_login_timeout_s": 120,

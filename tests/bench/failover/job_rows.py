@@ -111,9 +111,8 @@ class Jobs:
 
 
 def recommended_settings() -> tuple[Capacity, dict[str, str]]:
-    """Return the worker's offer and the jobs' properties that site.yml computes for HOST with the newest cluster_defaults."""
-    inventory = {recommended.VARIABLE: recommended.VERSIONS[-1], "spark_daemons": "sparkd", "spark_recovery_mode": "ZOOKEEPER"}
-    variables = recommended.select(recommended.VARIABLES, inventory) | inventory
+    """Return the worker's offer and the jobs' properties that site.yml computes for HOST."""
+    variables = {"spark_daemons": "sparkd", "spark_shuffle_service": True, "spark_auto_size": True}
     defaults = recommended.spark_defaults(variables)
     request = AutoSizeRequest(cores=0, memory_mb=0, services_mb=SERVICES_MB, limits=True, properties=defaults)
     sizes = auto_size.compute({"local": request}, {"local": HOST}, defaults, None)

@@ -14,10 +14,11 @@ from pathlib import Path
 import fake_launcher
 import pytest
 from computed_defaults import portable_defaults
+from inventories import CLUSTER_VARIABLES
 from spark_programs import MARGIN_S, home_of
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client.tokens import issued_token
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended, spark_security
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from sparkd.config.precedence import PORTABLE_FILE
@@ -54,8 +55,7 @@ def python(tmp_path: Path) -> Path:
     subprocess.run([micromamba, "create", "-qy", "-p", tmp_path / "conda", "-c", "conda-forge", "python=3.12"], check=True)
     subprocess.run([tmp_path / "conda/bin/python3.12", "-m", "venv", "--without-pip", tmp_path / "venv"], check=True)
     interpreter = tmp_path / "venv/bin/python3"
-    variables = {"cluster_defaults": "0.6", "spark_version": "4.3.0", "spark_extra_versions": ["3.5.9"]}
-    packages = recommended.select(recommended.VARIABLES, variables)["spark_python_packages"]
+    packages = CLUSTER_VARIABLES["cluster_pandas_packages_by_spark"]["4"]
     subprocess.run([sys.executable, "-m", "uv", "pip", "install", "--quiet", "--python", interpreter, *packages], check=True)
     return interpreter
 

@@ -58,7 +58,9 @@ def configured(cluster: LocalCluster, folder: Path, **variables: object) -> Path
         "spark_workers": {worker.name: {"spark_worker_webui_port": worker.web} for worker in ports.workers},
     }
     inventory: dict[str, Any] = {name: {"hosts": hosts} for name, hosts in groups.items()}
-    inventory["all"] = {"vars": {"cluster_name": "loop", "cluster_address": "127.0.0.1", "monitoring_interval_s": 1, **variables}}
+    inventory["all"] = {
+        "vars": {"cluster_name": "loop", "cluster_address": "127.0.0.1", "cluster_secure": False, "monitoring_interval_s": 1, **variables}
+    }
     (folder / "hosts.json").write_text(json.dumps(inventory))
     target = folder / "prometheus"
     command = [sys.executable, "-m", "ansible", "playbook", "-i", str(folder / "hosts.json"), "playbooks/monitoring.yml"]

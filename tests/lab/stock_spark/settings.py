@@ -3,6 +3,7 @@
 #: With an explicit spark.network.timeout, spark-ha does not shorten the timeouts of shuffle fetches.
 APPLICATION_DEFAULTS = {
     "spark.network.timeout": "120s",
+    "spark.dynamicAllocation.enabled": "false",
     "spark.decommission.enabled": "false",
     "spark.storage.decommission.enabled": "false",
 }
@@ -12,9 +13,10 @@ DAEMON_DEFAULTS = REGISTRATION_DEFAULTS | {"spark.worker.timeout": "60", "spark.
 ZOOKEEPER_DEFAULTS = {"tickTime": "2000", "initLimit": "10", "syncLimit": "5", "maxSessionTimeout": "40000"}
 
 VARIABLES = {
-    "cluster_defaults": "",
     "cluster_secure": False,
-    "spark_inherit_defaults": False,
+    "spark_shuffle_service": False,
+    "spark_class_archive": False,
+    "spark_python_packages": [],
     "spark_daemons": "apache",
     "spark_master_fencing": False,
     "spark_worker_timeout_s": 60,
@@ -25,5 +27,6 @@ VARIABLES = {
     "zookeeper_tick_time_ms": 2000,
     "zookeeper_init_limit": 10,
     "zookeeper_sync_limit": 5,
+    "zookeeper_leader_timeout_ms": 0,
     "zookeeper_session_timeout_max_ms": 40000,
 }

@@ -1,15 +1,14 @@
-"""Upgrade a cluster that PREVIOUS_RELEASE deployed from its own example inventory, adopt the new settings, go back, and upgrade again.
+"""Upgrade a cluster that PREVIOUS_RELEASE deployed from its own example inventory, go back, and upgrade again.
 
 The tests run in order on one lab. Users keep the previous release's sparkd and client bundle throughout.
 """
 
+import json
 import re
 import shlex
-import textwrap
 import time
 
 import pytest
-import yaml
 from labs import PROGRAMS, ROOT, run, until
 
 from sparkd import __version__
@@ -18,30 +17,26 @@ from .workload import LARGE_HOST, ONE_CORE, PROJECT, installed_sparkd
 
 UPLOADS = "/var/lib/spark-master/sparkd/uploads"
 SETTINGS = "group_vars/all/main.yml"
+#: Prints the settings in the files of applications, ZooKeeper and systemd, without comments.
+CONFIGURATION = """
+grep -v '^#' /etc/spark/spark-defaults.conf /etc/spark/portable-defaults.conf /etc/zookeeper/zoo.cfg /etc/systemd/system/spark-*.* \
+  /etc/systemd/system/zookeeper.service
+"""
 #: Fails if a daemon started before sparkd was installed.
 DAEMONS_ARE_CURRENT = """
 for unit in spark-master spark-worker; do test $(stat -c %Y /run/$unit/started-with) -ge $(stat -c %Y /opt/sparkd/current); done
 """
 
 
-def settings_in_the_changelog(checkout, sign):
-    """Return the variables that the first diff in a checkout's changelog adds (+) or removes (-)."""
-    diff = re.search(r"(?s)```diff\n(.*?)```", (checkout / "CHANGELOG.md").read_text())[1]
-    return yaml.safe_load("\n".join(line[1:] for line in textwrap.dedent(diff).splitlines() if line.startswith(sign))) or {}
-
-
-def apply_the_changelog(example_settings, previous):
-    """Return the previous release's example settings after the changelog's first diff."""
-    added = settings_in_the_changelog(ROOT, "+")
-    if added == settings_in_the_changelog(previous, "+"):
-        # The previous release published this diff, so its example must already have the added settings.
-        for name, value in added.items():
-            assert example_settings[name] == value
-        return example_settings
-    settings = dict(example_settings)
-    for name, value in settings_in_the_changelog(ROOT, "-").items():
-        assert settings.pop(name) == value
-    return settings | added
+def deployed_settings(lab):
+    """Return each host's configuration files and units, and the effective settings of its daemons."""
+    settings = {}
+    for host in lab.hosts:
+        settings[host] = lab.on_host(host, CONFIGURATION).splitlines()
+        for daemon, user in (("master", "spark-master"), ("worker", "spark")):
+            keys = json.loads(lab.on_host(host, f"runuser -u {user} -- bash -lc 'sparkd config {daemon} --given --json'"))["keys"]
+            settings[host, daemon] = {key["key"]: key["value"] for key in keys}
+    return settings
 
 
 def deployment_warnings(lab):
@@ -103,7 +98,9 @@ def test_work_continues_through_an_upgrade_with_an_unchanged_inventory(lab, work
     assert {workload.state(workload.retried), workload.state(workload.project)} <= {"SUBMITTED", "RELAUNCHING"}
     records = workload.records()
     jvms = workload.jvms()
+    settings = deployed_settings(lab)
     upgrade(lab)
+    assert deployed_settings(lab) == settings
     kill_the_leader(lab)
     workload.expect_that_the_stream_continues()
     workload.expect_new_rows("client-mode")
@@ -130,15 +127,8 @@ def test_the_files_of_old_and_new_jobs_are_private(lab, workload):
 
 
 @pytest.mark.lab_first
-def test_the_cluster_adopts_the_settings_in_the_changelog(lab, workload, previous):
-    before = yaml.safe_load((lab.inventory / SETTINGS).read_text())
-    settings = apply_the_changelog(before, previous)
-    if settings != before:
-        (lab.inventory / SETTINGS).write_text(yaml.safe_dump(settings))
-        lab.play("site.yml")
-        workload.expect_that_the_stream_continues()
-        workload.expect_that_a_batch_runs("adopted")
-
+def test_the_current_example_inventory_changes_nothing(lab):
+    (lab.inventory / SETTINGS).write_text((ROOT / "inventory/example" / SETTINGS).read_text())
     properties = lab.submit("--dry-run", "--py", PROJECT / "load.py")
     assert re.search(r"spark\.dynamicAllocation\.enabled\W+true", properties), properties
     record = lab.on_host(LARGE_HOST, "cat /opt/spark-ha/deployment.json")
@@ -154,14 +144,9 @@ def test_work_continues_while_the_cluster_goes_back_one_release(lab, workload, p
     until(lambda: workload.state(job) == "RUNNING", "the job to start")
     create_schedules(lab)
     drivers = unscheduled_drivers(lab)
-    has_records = (previous / "plugins/modules/deployment_record.py").exists()
 
-    previous_settings = (previous / "inventory/example" / SETTINGS).read_text()
-    if (lab.inventory / SETTINGS).read_text() != previous_settings:
-        (lab.inventory / SETTINGS).write_text(previous_settings)
-        lab.play("site.yml")
-    options = ["-e", "preflight_allow_downgrade=true"] if has_records else []
-    lab.play("site.yml", *options, checkout=previous)
+    (lab.inventory / SETTINGS).write_text((previous / "inventory/example" / SETTINGS).read_text())
+    lab.play("site.yml", "-e", "preflight_allow_downgrade=true", checkout=previous)
 
     assert installed_sparkd(lab) == workload.previous_sparkd
     assert unscheduled_drivers(lab) == drivers
@@ -169,11 +154,7 @@ def test_work_continues_while_the_cluster_goes_back_one_release(lab, workload, p
     (workload.directory / "went-back").touch()
     until(lambda: workload.state(job) == "FINISHED", "the job to finish")
     workload.expect_that_a_batch_runs("previous")
-    if has_records:
-        assert deployment_warnings(lab) == []
-    else:
-        (warning,) = deployment_warnings(lab)
-        assert "is stale" in warning and all(host in warning for host in lab.hosts)
+    assert deployment_warnings(lab) == []
 
 
 @pytest.mark.lab_first
@@ -186,8 +167,6 @@ def test_the_previous_release_backs_up_the_schedules(lab, workload, previous):
 
 @pytest.mark.lab_first
 def test_work_and_schedules_continue_through_a_second_upgrade(lab, workload):
-    for host in lab.hosts:  # A leader of 0.6.0 deletes the files of a schedule after a day.
-        lab.on_host(host, f"for name in $(ls {UPLOADS}/../schedule-files); do rm {UPLOADS}/$name; done; ls {UPLOADS}/../schedule-files/*")
     upgrade(lab)
     workload.expect_that_the_stream_continues()
     workload.expect_that_a_batch_runs("upgraded-again")

@@ -15,15 +15,13 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import job_defaults
 from sparkd.client.projects import job_site
 from sparkd.config import files
-from sparkd.config.adaptive_defaults import CACHED_TIMEOUT, COALESCED_PARTITIONS, INPUT_PARTITIONS, PARALLELISM_FIRST, PROPERTY, RESULT_SIZE
+from sparkd.config.adaptive_defaults import CACHED_TIMEOUT, COALESCED_PARTITIONS, INPUT_PARTITIONS, PARALLELISM_FIRST, RESULT_SIZE
 from sparkd.config.precedence import inherit, with_cluster_defaults
 from sparkd.core.memory_limits import limited_driver
 from sparkd.core.sizes import PARALLELISM
 from sparkd.core.values import DriverDescription, ProcessRef
 from sparkd.processes.launching import launch
 from sparkd.processes.launching.python_site import sparkd_pyspark
-
-WITHOUT_LINE = {"cluster_defaults": None, "spark_auto_size": True, "spark_defaults": {"spark.dynamicAllocation.enabled": True}}
 
 
 class JavaConf(dict):
@@ -98,11 +96,10 @@ def test_the_timeout_is_omitted_if_it_could_lose_blocks(setting):
     variables = host_variables(client_spark_defaults=setting)
     bundle = bundle_settings.properties(variables, "", False, inherited=defaults)
     assert CACHED_TIMEOUT not in bundle
-    assert CACHED_TIMEOUT not in bundle_settings.omitted_notice(variables, bundle, inherits=True)
+    assert CACHED_TIMEOUT not in bundle_settings.omitted_notice(variables, bundle)
     assert client_session(inherit(setting | {CACHED_TIMEOUT: "300s"}, defaults).values)[CACHED_TIMEOUT] == "300s"
 
 
-@pytest.mark.parametrize("inventory", [{}, WITHOUT_LINE])
 @pytest.mark.parametrize(
     "settings",
     [
@@ -113,15 +110,14 @@ def test_the_timeout_is_omitted_if_it_could_lose_blocks(setting):
         {"spark.dynamicAllocation.minExecutors": "0", CACHED_TIMEOUT: "5min"},
     ],
 )
-def test_a_client_mode_session_gets_the_same_values_as_a_submission(inventory, settings):
-    defaults = portable_defaults(**inventory)
+def test_a_client_mode_session_gets_the_same_values_as_a_submission(settings):
+    defaults = portable_defaults()
     for key in (CACHED_TIMEOUT, RESULT_SIZE):
         assert client_session(defaults | settings).get(key) == inherit(settings, defaults).values.get(key)
 
 
-@pytest.mark.parametrize("settings", [{"spark_daemons": "apache"}, {"spark_inherit_defaults": False}])
-def test_the_timeout_needs_sparkd_and_inherited_defaults(settings):
-    assert CACHED_TIMEOUT not in portable_defaults(**settings)
+def test_the_timeout_needs_sparkd():
+    assert CACHED_TIMEOUT not in portable_defaults(spark_daemons="apache")
 
 
 def test_the_inventorys_values_win_even_if_they_equal_the_defaults():
@@ -130,15 +126,6 @@ def test_the_inventorys_values_win_even_if_they_equal_the_defaults():
     assert inherit(submitted, portable_defaults(spark_defaults=explicit)).values.items() >= explicit.items()
     assert INPUT_PARTITIONS not in portable_defaults(spark_defaults={PARALLELISM: 7})
     assert COALESCED_PARTITIONS not in portable_defaults(spark_defaults={PARALLELISM_FIRST: False})
-
-
-def test_an_inventory_without_the_line_keeps_its_values():
-    defaults = portable_defaults(**WITHOUT_LINE)
-    properties = inherit({"spark.driver.memory": "20g"}, defaults).values
-    assert (properties[PARALLELISM], properties[RESULT_SIZE]) == ("20", "2079m")
-    assert not properties.keys() & {CACHED_TIMEOUT, INPUT_PARTITIONS, COALESCED_PARTITIONS, PROPERTY}
-    assert RESULT_SIZE not in connect_settings.properties(host_variables(**WITHOUT_LINE))
-    assert "PYTHONPATH" not in launch_plan(defaults, {}).environment
 
 
 @pytest.mark.parametrize(
@@ -168,7 +155,6 @@ def test_connect_gets_its_own_result_size_and_keeps_its_other_values(settings, r
         ({}, {"spark.driver.cores": "64"}, True, "local[*]", None),
         ({"spark_auto_size": False}, {"spark.driver.cores": "3"}, True, "local[3]", "3"),
         ({}, {}, False, "local[*]", None),
-        (WITHOUT_LINE, {}, True, "local[*]", None),
     ],
 )
 def test_a_local_master_on_64_cores_follows_the_memory_limit(monkeypatch, settings, submitted, limits, master, variable):

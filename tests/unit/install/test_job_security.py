@@ -9,6 +9,7 @@ from secure_inventories import PORTS
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client import settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_config
+from sparkd.config.portability import portable
 from sparkd.core.values import DriverDescription, ProcessRef
 from sparkd.processes.launching import driver, launch
 from sparkd.settings import SparkAuth
@@ -21,7 +22,7 @@ def test_a_bundle_has_every_property_of_the_hosts(users, given, umask):
     variables = defaultdict(dict, PORTS, cluster_secure=True, spark_separate_users=users, spark_defaults=given, spark_auth_cipher="gcm")
     variables |= {"__sparkd_secrets": {"spark": "secret"}, "spark_warehouse_dir": "", "cluster_store_password": "password"}
     on_hosts = spark_config.application_defaults(variables, True)
-    in_bundle = settings.properties(variables, "secret", True, separate_users=users)
+    in_bundle = settings.properties(variables, "secret", True, separate_users=users, inherited=portable(on_hosts))
     assert on_hosts.items() <= in_bundle.items()
     assert (in_bundle["spark.authenticate"], in_bundle.get(UMASK)) == ("true", umask)
 

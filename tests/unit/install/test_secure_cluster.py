@@ -54,6 +54,29 @@ def test_sparkd_accepts_the_tokens(length: int, padding: str) -> None:
     auth.verify(web_logins.token(base64.urlsafe_b64encode(key).decode().rstrip(padding), "monitoring", "viewer"), key, 0)
 
 
+OPEN_SECRETS = {"cluster": "old-cluster", "rest": "old-rest", "zookeeper": "old-zookeeper", "rest_keys": "old-rest\nolder-rest 999\n"}
+
+
+def test_a_secure_cluster_keeps_no_secret_of_an_open_cluster() -> None:
+    chosen = sparkd_secret_set([OPEN_SECRETS], {"cluster": "new-cluster"}, (), 0, 60, secure=True)
+    assert not {chosen[name] for name in ("cluster", "rest", "zookeeper")} & set(OPEN_SECRETS.values())
+    assert (chosen["cluster"], chosen["rest_keys"]) == ("new-cluster", f"{chosen['rest']}\n")
+    assert (chosen["previous_zookeeper"], chosen["zookeeper_changed"], chosen["exposed_variables"]) == ("old-zookeeper", False, [])
+
+
+@pytest.mark.parametrize(("deployed", "secure"), [({}, False), ({"spark": "s"}, True), ({"users": "admin:hash:operator"}, True)])
+def test_other_runs_keep_the_secrets(deployed, secure) -> None:
+    chosen = sparkd_secret_set([OPEN_SECRETS | deployed], {}, (), 0, 60, secure)
+    assert chosen.items() >= OPEN_SECRETS.items()
+    assert chosen["previous_zookeeper"] == ""
+
+
+def test_the_inventorys_secrets_of_an_open_cluster_are_named() -> None:
+    given = {"cluster": "old-cluster\n", "rest": "new-rest", "zookeeper": "old-zookeeper"}
+    chosen = sparkd_secret_set([OPEN_SECRETS], given, (), 0, 60, secure=True)
+    assert chosen["exposed_variables"] == ["sparkd_cluster_secret", "sparkd_zookeeper_secret"]
+
+
 def test_rotation_replaces_only_the_named_secret_and_tokens_follow_the_key() -> None:
     def run(known: list[Any], *rotate: str) -> dict[str, Any]:
         return sparkd_secure_set(sparkd_secret_set(known, {}, rotate, 0, 60), known, {}, rotate, {"ada": {"password_hash": HASH}})

@@ -104,21 +104,21 @@ def test_spark_redacts_the_properties_of_a_secret_file() -> None:
     xml = "<property><name>my.seed</name><value>x7</value></property><property><name>my.flag</name><value>true</value></property>"
     files = spark_extras.conf_files({"core-site.xml": {"content": xml, "secret": True}})
     entries = spark_files._configuration_files(
-        variables(), lambda _, properties: properties["spark.redaction.regex"], True, spark_extras.HostState(), files
+        variables(), lambda _, properties: properties.get("spark.redaction.regex"), True, spark_extras.HostState(), files
     )
     (pattern,) = (entry["content"] for entry in entries if entry["path"] == "/c/spark-defaults.conf")
     assert re.search(pattern, "my.seed") and not re.search(pattern, "my.flag")
 
 
 def test_the_directory_without_secrets_has_the_portable_defaults() -> None:
-    inventory = variables(spark_inherit_defaults=True, spark_defaults={"spark.db.password": "hidden", "spark.speculation": "true"})
+    inventory = variables(spark_defaults={"spark.db.password": "hidden", "spark.speculation": "true"})
     entries = spark_files._configuration_files(inventory, lambda _, properties: str(properties), True, spark_extras.HostState(), [])
     (content,) = (entry["content"] for entry in entries if entry["path"] == "/c/without-secrets/portable-defaults.conf")
     assert "spark.speculation" in content and "hidden" not in content
 
 
 def test_an_encrypted_value_with_an_ordinary_name_is_not_portable() -> None:
-    inventory = variables(spark_inherit_defaults=True, spark_defaults={"spark.myapp.seed": Secret("hidden"), "spark.speculation": "true"})
+    inventory = variables(spark_defaults={"spark.myapp.seed": Secret("hidden"), "spark.speculation": "true"})
     entries = spark_files._configuration_files(inventory, lambda _, properties: str(properties), True, spark_extras.HostState(), [])
     (content,) = {entry["content"] for entry in entries if entry["path"].endswith("/portable-defaults.conf")}
     assert "spark.speculation" in content and "hidden" not in content
@@ -132,7 +132,6 @@ def test_only_files_from_the_inventory_are_removed(tmp_path: Path) -> None:
     assert [entry["path"] for entry in entries if entry.get("state") == "absent" and entry["path"].startswith("/c/")] == [
         "/c/old.xml",
         "/c/without-secrets",
-        "/c/portable-defaults.conf",
     ]
 
 

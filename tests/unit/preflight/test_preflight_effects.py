@@ -8,7 +8,7 @@ import pytest
 from inventories import inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults, inheritance, model, rules
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults, model, rules
 
 
 def check(everyone: dict[str, Any], **more: Any) -> list[model.Problem]:
@@ -228,16 +228,6 @@ def test_advice_names_variables_and_is_possible(secure: bool, name: str, value: 
     assert ("spark_daemons: apache" in found.fix) != secure
 
 
-def test_defaults_that_bundles_lack_are_named_until_the_inheritance_is_decided() -> None:
-    given = {"spark_defaults": {"spark.sql.session.timeZone": "UTC", "spark.eventLog.compress": True}}
-    found = one(list(inheritance.advice(inventory(everyone=given))))
-    assert (found.variable, found.warning) == ("spark_inherit_defaults", True)
-    assert found.problem.endswith(": spark.sql.session.timeZone.")
-    for decision in (True, False):
-        assert list(inheritance.advice(inventory(everyone={**given, "spark_inherit_defaults": decision}))) == []
-
-
 def test_masters_must_agree_on_inherited_defaults() -> None:
     hosts = {"spark82": {"spark_defaults": {"spark.sql.session.timeZone": "UTC"}}}
-    assert "spark.sql.session.timeZone" in one(check({"spark_inherit_defaults": True}, hosts=hosts)).problem
-    assert not one(check({}, hosts={"spark82": {"spark_inherit_defaults": True}})).warning
+    assert "spark.sql.session.timeZone" in one(check({}, hosts=hosts)).problem

@@ -20,7 +20,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.secu
 
 GROUPS = {"zookeeper": ["m"], "spark_masters": ["m"], "spark_workers": ["w"]}
 SECRET = "a-secret-with-a-\\-that-is-escaped-in-the-file"
-OPEN = {"spark_daemons": "sparkd", "spark_zookeeper_dir": "/sparkd"}
+OPEN = {"spark_daemons": "sparkd", "spark_zookeeper_dir": "/sparkd", "cluster_secure": False}
 SECURE = OPEN | {"cluster_secure": True, "zookeeper_tls": True}
 
 OPEN_FILES = {
@@ -53,7 +53,10 @@ def cluster(root: Path, variables: dict[str, Any], **files_by_host: dict[str, st
             path = root / host / name.lstrip("/")
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(content)
-    return needs, {host: sample_facts(security=security_probe.probe(needs[host]["security"], root / host)) for host in files_by_host}
+    facts = {}
+    for host, files in files_by_host.items():
+        facts[host] = sample_facts(security=security_probe.probe(needs[host]["security"], root / host), layout={"has_spark": bool(files)})
+    return needs, facts
 
 
 CASES: dict[str, tuple[dict[str, Any], dict[str, dict[str, str]], tuple[str, bool] | None]] = {
@@ -68,7 +71,7 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, dict[str, str]], tuple[str, boo
     "other secrets rotate": (SECURE | {"sparkd_rotate": ["cluster", "rest"]}, {"m": SECURE_FILES | MASTER}, None),
     "on": (SECURE, {"m": OPEN_FILES | MASTER, "w": OPEN_FILES}, ("cluster_secure", True)),
     "on without ZooKeeper's TLS": (SECURE | {"zookeeper_tls": False}, {"m": OPEN_FILES | MASTER}, ("cluster_secure", False)),
-    "on, limited to a worker": (SECURE, {"w": OPEN_FILES}, ("cluster_secure", False)),
+    "on, limited to a worker": (SECURE, {"w": OPEN_FILES}, ("cluster_secure", True)),
     "off": (OPEN, {"m": SECURE_FILES | MASTER, "w": SECURE_FILES}, ("cluster_secure", True)),
     "ZooKeeper's TLS off": (SECURE | {"zookeeper_tls": False}, {"m": SECURE_FILES | MASTER}, ("zookeeper_tls", True)),
     "rotation": (SECURE | {"sparkd_rotate": ["spark"]}, {"m": SECURE_FILES | MASTER}, ("sparkd_rotate", False)),
@@ -91,8 +94,9 @@ def test_which_changes_stop_the_cluster_and_the_ensemble(tmp_path: Path, case: s
     needs, facts = cluster(tmp_path, variables, **files)
     switch = security_switch.find(needs, facts)
     assert (switch and (switch.variable, switch.stops_zookeeper)) == expected
-    assert security_switch.replaces_ssh_keys(switch, needs) == case.startswith("users on")
+    assert security_switch.may_turn_users_on(switch, needs) == case.startswith("users on")
     assert security_switch.turns_users_on(needs, facts) == (case in ("users on", "users on, resumed"))
+    assert security_switch.turns_security_on(needs, facts) == case.startswith("on")
     assert "a-secret-with" not in repr((needs, facts, switch))
 
 
@@ -156,8 +160,7 @@ def test_a_switch_keeps_the_daemons_and_the_state_store(
 @pytest.mark.parametrize(
     ("variables", "files", "expected"),
     [
-        (OPEN, SECURE_FILES, ["cluster_secure"]),
-        (OPEN, USERS_FILES | UNFINISHED, ["cluster_secure"]),
+        (SECURE, USERS_FILES | UNFINISHED, ["spark_separate_users"]),
         (SECURE, USERS_FILES, ["spark_separate_users"]),
         (OPEN, OPEN_FILES | {"/etc/zookeeper/zoo.cfg": security_probe.ZOOKEEPER_TLS}, ["zookeeper_tls"]),
         (OPEN, OPEN_FILES | EXTERNAL_TLS, ["zookeeper_tls"]),
@@ -171,6 +174,17 @@ def test_a_switch_keeps_the_daemons_and_the_state_store(
 def test_only_an_explicit_false_turns_a_protection_off(tmp_path, variables, files, expected):
     problems = security_switch.forgotten(*cluster(tmp_path, variables, m=files | MASTER, w={}))
     assert [problem.variable for problem in problems if not problem.warning] == expected
+
+
+def test_turning_security_on_replaces_only_a_generated_zookeeper_ca() -> None:
+    def select(stored: dict[str, str], zookeeper: str = "") -> Any:
+        hosts = [{"item": "m", "stored": stored, "trusted": stored, "running": True}]
+        return certificate_authorities(hosts, {"web": "", "zookeeper": zookeeper}, ["m"], ["m"], [], "c", False, True)["authorities"]
+
+    old = select({})
+    new = select(old)
+    assert new["zookeeper"] != old["zookeeper"] and new["web"] == old["web"]
+    assert select(old, old["zookeeper"]) == old
 
 
 def test_turning_users_on_replaces_only_a_generated_web_ca() -> None:

@@ -8,16 +8,15 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
 ZONE = {"spark.sql.session.timeZone": "Asia/Tokyo"}
 
 
-def problems(master, worker, inherits=True):
+def problems(master, worker):
     hosts = {"m": {"spark_defaults": master}, "w": {"spark_defaults": worker}}
-    return list(inheritance.check(inventory({"spark_masters": ["m"], "spark_workers": ["w"]}, {"spark_inherit_defaults": inherits}, hosts)))
+    return list(inheritance.check(inventory({"spark_masters": ["m"], "spark_workers": ["w"]}, {}, hosts)))
 
 
 def test_a_default_that_reaches_no_job_is_a_warning():
     problem = one(problems({}, ZONE))
     assert (problem.hosts, problem.warning) == (("w",), True)
     assert "spark.sql.session.timeZone" in problem.problem
-    assert problems({}, ZONE, inherits=False) == []
 
 
 @pytest.mark.parametrize(("master", "worker"), [(ZONE, ZONE), (ZONE, {}), ({}, {"spark.db.password": "x", "spark.db.file": "/data/db"})])

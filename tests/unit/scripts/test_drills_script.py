@@ -101,20 +101,22 @@ def test_each_deployment_is_created_once_and_removed_before_the_next(tmp_path: P
     runner = Recorder(tmp_path)
     outcome = script.run_kind(runner, "apache", list(SOME.values()), keep=False)
     options = f"-e spark_daemons=apache -e drill_reports={tmp_path}"
+    small = "-e @scripts/lib/drill_cluster.yml"
+    quick = f"{small} -e @scripts/lib/short_timeouts.yml"
     assert runner.calls == [
         "-i inventory/lab playbooks/lab/down.yml",
         "-i inventory/lab playbooks/lab/up.yml",
-        "-i inventory/lab site.yml -e spark_daemons=apache",
-        f"-i inventory/lab playbooks/drills/all.yml --tags leader_kill,standby_kill {options}",
-        "-i inventory/lab3 site.yml -e spark_daemons=apache",
-        f"-i inventory/lab3 playbooks/drills/all.yml --tags rolling_outage {options}",
+        f"-i inventory/lab site.yml -e spark_daemons=apache {quick}",
+        f"-i inventory/lab playbooks/drills/all.yml --tags leader_kill,standby_kill {options} {quick}",
+        f"-i inventory/lab3 site.yml -e spark_daemons=apache {quick}",
+        f"-i inventory/lab3 playbooks/drills/all.yml --tags rolling_outage {options} {quick}",
         "-i inventory/lab3 playbooks/lab/down.yml",
         "-i inventory/single playbooks/lab/down.yml",
         "-i inventory/single playbooks/lab/up.yml",
-        "-i inventory/single site.yml -e spark_daemons=apache",
-        f"-i inventory/single playbooks/drills/all.yml --tags filesystem_stop {options}",
-        "-i inventory/single site.yml -e spark_daemons=apache -e spark_recovery_mode=NONE",
-        f"-i inventory/single playbooks/drills/all.yml --tags no_recovery {options} -e spark_recovery_mode=NONE",
+        f"-i inventory/single site.yml -e spark_daemons=apache {small}",
+        f"-i inventory/single playbooks/drills/all.yml --tags filesystem_stop {options} {small}",
+        f"-i inventory/single site.yml -e spark_daemons=apache {small} -e spark_recovery_mode=NONE",
+        f"-i inventory/single playbooks/drills/all.yml --tags no_recovery {options} {small} -e spark_recovery_mode=NONE",
         "-i inventory/single playbooks/lab/down.yml",
     ]
     assert set(outcome.verdicts.values()) == {"passed"}

@@ -28,11 +28,7 @@ def _roles(root: Path, option: str, tasks: str = "x: '{{ thing_a }}'") -> list[o
 def test_the_check_passes_and_the_defaults_parse_as_declared() -> None:
     assert script.main(["--check"]) == 0
     for role in script.read_roles():
-        parsed = yaml.safe_load(script.defaults_file(role)) or {}
-        assert parsed.keys() == role.defaults.keys()
-        # tests/plays/test_cluster_defaults_play.py evaluates the defaults that depend on cluster_defaults.
-        computed = {name for name, declared in role.defaults.items() if parsed[name] != declared}
-        assert computed == {row.name for row in script.recommended.VARIABLES if role.name == "cluster"}
+        assert (yaml.safe_load(script.defaults_file(role)) or {}) == role.defaults
 
 
 @pytest.mark.parametrize(

@@ -219,6 +219,6 @@ def test_a_lab_keeps_its_security_setting_until_it_is_changed_or_reset(tmp_path:
 def test_try_next_shows_commands_of_the_tutorial_in_its_order() -> None:
     result = run("scripts/next-steps", "inventory/lab", cwd=ROOT, env={"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"})
     commands = re.findall(r"(?m)^    (.*)", result.stdout.partition("Try next")[2])
-    assert len(commands) > 5, result.stderr
+    assert len(commands) == 5, result.stderr
     tutorial = iter((ROOT / "docs/tutorial.md").read_text().splitlines())
     assert [command for command in commands if command not in tutorial] == []

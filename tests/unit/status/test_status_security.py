@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import socket
 import threading
@@ -11,10 +12,8 @@ from typing import Any
 
 import pytest
 from certificates import Authority
-from secure_inventories import HASH
 from tls_servers import mutual_context, serve, write_access
 
-from ansible_collections.spark_ha.standalone.plugins.filter.sparkd_secrets import sparkd_secret_set, sparkd_secure_files, sparkd_secure_set
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, judge
@@ -136,38 +135,50 @@ def test_pending_restarts_and_new_credentials_are_warnings() -> None:
 
 def test_secrets_of_the_open_cluster_are_reported_until_they_are_invalid(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(security_probe, "OPEN_SECRETS_FILE", tmp_path / security_probe.OPEN_SECRETS_FILE.name)
-    host = dict.fromkeys(("secrets_dir", "state_dir", "viewer_token_file", "user", "group", "master_group", "is_worker"), "/elsewhere/x")
-
-    def deploy(known: list[Any], *rotate: str) -> list[Any]:
-        chosen = sparkd_secure_set(sparkd_secret_set(known, {}, rotate, 0, 60), known, {}, rotate, {"ada": {"password_hash": HASH}})
-        for entry in sparkd_secure_files(chosen, {**host, "master_dir": str(tmp_path), "is_master": True}):
-            if Path(entry["path"]).parent == tmp_path and "secret_content" in entry:
-                Path(entry["path"]).write_text(entry["secret_content"])
-        return [chosen]
-
-    deploy(deploy([]))
     assert security_probe.unrotated(0) == []
-    known = deploy(deploy([sparkd_secret_set([], {}, (), 0, 60)]))
+    # Release 0.7.0 turned security on with the open cluster's secrets, and recorded their digests.
+    files = {"cluster": "cluster.secret", "rest": "rest.keys", "zookeeper": "zookeeper.secret"}
+    for name, file in files.items():
+        (tmp_path / file).write_text(f"old-{name}\n")
+    security_probe.OPEN_SECRETS_FILE.write_text(json.dumps({name: hashlib.sha256(f"old-{name}".encode()).hexdigest() for name in files}))
     assert security_probe.unrotated(0) == ["cluster", "rest", "zookeeper"]
     (warning,) = report(unrotated=security_probe.unrotated(0))["warnings"]
     assert "sparkd_rotate=rest,cluster" in warning
-    deploy(known, "rest", "cluster")
+    (tmp_path / "cluster.secret").write_text("new-cluster\n")
+    (tmp_path / "rest.keys").write_text("new-rest\nold-rest 60\n")
     assert (security_probe.unrotated(59), security_probe.unrotated(61)) == (["rest", "zookeeper"], ["zookeeper"])
     for tls in (False, True):
         cluster = replace(SECURE, recovery_mode="ZOOKEEPER", zookeeper_tls=tls)
         assert len(report(cluster, unrotated=["zookeeper"])["warnings"]) == (0 if tls else 1)
 
 
-@pytest.mark.parametrize(("secure", "unset"), [(False, "cluster_secure"), (True, "spark_separate_users")])
-def test_a_missing_security_variable_is_named(secure, unset):
+def test_a_missing_security_variable_is_named():
     certificates = [*CERTIFICATES, CERTIFICATES[0] | {"path": "/tls/application-web.pem"}]
-    probe = {"master": {"web_url": "http://a:8080", "error": "HTTP 400"}, "certificates": certificates}
-    host, cluster = Host("a", frozenset({"spark_masters"}), probe), replace(SECURE, secure=secure)
-    assert "variable_missing" not in [problem["code"] for problem in judge(cluster, [host])["problems"]]
-    result = judge(cluster, [replace(host, unset=frozenset({unset}))])
-    assert f"{unset} is not set" in result["verdict"]
-    assert ("master_down" in [problem["code"] for problem in result["problems"]]) == secure
-    assert (" down " in render(result)) == secure
+    host = Host(
+        "a", frozenset({"spark_masters"}), {"master": {"web_url": "http://a:8080", "error": "HTTP 400"}, "certificates": certificates}
+    )
+    assert "variable_missing" not in [problem["code"] for problem in judge(SECURE, [host])["problems"]]
+    result = judge(SECURE, [replace(host, unset=frozenset({"cluster_secure", "spark_separate_users"}))])
+    assert "spark_separate_users is not set" in result["verdict"]
+    assert "master_down" in [problem["code"] for problem in result["problems"]]
+
+
+@pytest.mark.parametrize(
+    ("unset", "load", "certificates", "needs_choice"),
+    [
+        ({"cluster_secure"}, "loaded", [], True),
+        (set(), "loaded", [], False),
+        ({"cluster_secure"}, "not-found", [], False),
+        ({"cluster_secure"}, "loaded", CERTIFICATES, False),
+    ],
+    ids=["open", "explicit", "not-deployed", "secure"],
+)
+def test_an_open_cluster_without_the_variable_gets_only_the_choices(unset, load, certificates, needs_choice):
+    units = {"spark-master.service": {"load": load, "active": "inactive", "sub": "dead"}}
+    probe = {"master": {"web_url": "https://a:8080", "error": "no TLS"}, "certificates": certificates, "units": units}
+    problems = judge(SECURE, [Host("a", frozenset({"spark_masters"}), probe, unset=frozenset(unset))])["problems"]
+    assert ([problem["code"] for problem in problems] == ["variable_missing"]) == needs_choice
+    assert ("cluster_secure: false" in problems[0]["fix"] and "cluster_secure: true" in problems[0]["fix"]) == needs_choice
 
 
 def test_the_table_says_that_a_cluster_is_open_without_making_it_unhealthy() -> None:

@@ -9,7 +9,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog 
 from sparkd.config.portability import portable
 
 WITH_CONNECT = {**LAB, "spark_connect": ["edge"]}
-WAREHOUSE = {"cluster_defaults": "0.7", "spark_daemons": "sparkd", "spark_warehouse_dir": "/mnt/tables"}
+WAREHOUSE = {"spark_daemons": "sparkd", "spark_warehouse_dir": "/mnt/tables"}
 CATALOG = WAREHOUSE | {"spark_catalog_url": "postgresql://db/metastore", "spark_catalog_password": "canary"}
 HAND_WRITTEN = {settings.IMPLEMENTATION_KEY: "hive", settings.URL_KEY: "jdbc:postgresql://db/metastore"}
 
@@ -62,7 +62,6 @@ def test_another_url_is_rejected(url):
     [
         ({"spark_catalog_password": ""}, "spark_catalog_password", False),
         ({"spark_warehouse_dir": ""}, "spark_warehouse_dir", False),
-        ({"spark_inherit_defaults": False, "spark_auto_size": False}, "spark_inherit_defaults", True),
         ({"spark_defaults": HAND_WRITTEN}, "spark_defaults", False),
         ({"spark_defaults": {settings.IMPLEMENTATION_KEY: "in-memory"}}, "spark_defaults", False),
     ],
@@ -72,9 +71,9 @@ def test_preflight_names_a_missing_or_conflicting_setting(change, variable, warn
     assert (problem.variable, problem.warning) == (variable, warning)
 
 
-@pytest.mark.parametrize(("groups", "version", "warning"), [(LAB, "0.7", True), (WITH_CONNECT, "0.6", True), (WITH_CONNECT, "0.7", False)])
-def test_a_warehouse_without_a_catalog_fails_only_with_connect_servers_and_0_7(groups, version, warning):
-    problem = one(rules.check(inventory(groups, WAREHOUSE | {"cluster_defaults": version})))
+@pytest.mark.parametrize(("groups", "warning"), [(LAB, True), (WITH_CONNECT, False)])
+def test_a_warehouse_without_a_catalog_fails_only_with_connect_servers(groups, warning):
+    problem = one(rules.check(inventory(groups, WAREHOUSE)))
     assert (problem.variable, problem.warning) == ("spark_catalog_url", warning)
     assert "replaces all earlier rows" in problem.problem
 

@@ -39,7 +39,7 @@ The command retries after a lost connection or a failover. Repeating a --request
 
 --jar, --py and --project apply this host's Spark configuration as spark-submit does. Precedence, highest first: flags, --conf,
 spark-defaults.conf (or --properties-file), then SPARK_DRIVER_MEMORY, SPARK_EXECUTOR_MEMORY and SPARK_EXECUTOR_CORES,
-and last the cluster's defaults, if it has spark_inherit_defaults. --dry-run shows the result.
+and last the cluster's defaults. --dry-run shows the result.
 
 With --supervise, two attempts can run at the same time. If the leader marks an unreachable worker as DEAD, the
 next attempt starts on another worker, and the old attempt runs until its worker reconnects. The job must tolerate this."""

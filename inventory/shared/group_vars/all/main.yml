@@ -1,7 +1,5 @@
 ---
 cluster_name: shared
-# Without the recommended defaults, this lab is open, deploys quickly, and needs no cgroup controllers in its containers.
-cluster_defaults: ""
 # This machine cannot resolve the hosts' names, so web UI links and client bundles must have addresses.
 cluster_address: "{{ ansible_host | default(inventory_hostname) }}"
 

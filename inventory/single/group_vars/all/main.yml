@@ -1,7 +1,5 @@
 ---
 cluster_name: single
-# Without the recommended defaults, this lab is open, deploys quickly, and needs no cgroup controllers in its containers.
-cluster_defaults: ""
 # This machine cannot resolve the hosts' names, so web UI links and client bundles must have addresses.
 cluster_address: "{{ ansible_host | default(inventory_hostname) }}"
 
@@ -16,4 +14,4 @@ lab_distribution: debian-13
 # The only worker must have capacity for a whole drill: the test load, two shells, submitted drivers and one more application.
 spark_daemon_memory: 512m
 spark_worker_cores: 6
-spark_worker_memory: 3g
+spark_worker_memory: 6g

@@ -23,7 +23,7 @@ spark_environment:
   SPARK_WORKER_OPTS: *quick
   SPARK_SHUFFLE_OPTS: *quick
   SPARK_LAUNCHER_OPTS: *quick
-spark_defaults: "{{ quick_applications | combine(secret_settings if secure else {}) }}"
+spark_defaults: "{{ quick_applications | combine(secret_settings if secure else {}, allocation | default({})) }}"
 quick_applications:
   spark.driver.extraJavaOptions: *quick
   spark.executor.extraJavaOptions: *quick
@@ -49,8 +49,8 @@ services: >-
   {{ (['zookeeper'] if 'zookeeper' in group_names else []) + (['spark-master'] if 'spark_masters' in group_names else [])
      + (['spark-worker'] if 'spark_workers' in group_names else []) }}
 
-# A play that has not loaded the role cluster lacks the computed default of cluster_secure.
-secure: "{{ cluster_secure | default(cluster_defaults is defined) | bool }}"
+# A play that has not loaded the role cluster lacks the default of cluster_secure.
+secure: "{{ cluster_secure | default(true) | bool }}"
 
 # A shortened scenario skips the checks that another step or scenario also covers.
 brief: "{{ lookup('ansible.builtin.env', 'MOLECULE_DRILLS') | length > 0 }}"

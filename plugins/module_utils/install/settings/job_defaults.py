@@ -25,15 +25,10 @@ HIDDEN_WARNINGS = (
 )
 
 
-def are_adaptive(variables: Variables) -> bool:
-    """Return whether the cluster has the recommended defaults and sparkd."""
-    return recommended.version_of(variables) in recommended.VERSIONS and variables.get("spark_daemons") == "sparkd"
-
-
 def properties(variables: Variables) -> dict[str, str]:
     """Return the computed Spark properties, and the record of the adaptive defaults."""
     computed = dict(computed_sizes(variables)["properties"]) if variables.get("spark_auto_size") else {}
-    if not are_adaptive(variables):
+    if variables["spark_daemons"] != "sparkd":
         return computed
     explicit = recommended.explicit_properties(variables)
     # With spark.default.parallelism, an RDD shuffle would not keep its input's partition count.

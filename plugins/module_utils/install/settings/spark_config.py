@@ -77,28 +77,19 @@ def worker_offer(variables: Variables) -> tuple[int, str]:
     return cores or computed_cores, memory or f"{computed_mb}m"
 
 
-def host_loss_environment(variables: Variables) -> dict[str, str]:
-    """Return sparkd's settings for the loss of a host as environment variables, which older masters ignore.
-
-    Such a master can restart during an upgrade, and would reject an unknown property. With a silence timeout below its lease, a master
-    before 0.6.0 would drop the executors of healthy hosts when its own network fails.
-    """
-    environment = {}
-    uses_silence_timeout = 0 < variables["spark_silence_timeout_s"] < variables["spark_worker_timeout_s"]
-    if uses_silence_timeout and not _has_overriding_property(variables, "spark_silence_timeout_s"):
-        environment["SPARKD_SILENCE_TIMEOUT"] = f"{variables['spark_silence_timeout_s']}s"
-    uses_short_lease = variables["spark_short_lease_ms"] and variables["spark_recovery_mode"] == "ZOOKEEPER"
-    if uses_short_lease and not _has_overriding_property(variables, "spark_short_lease_ms"):
-        environment["SPARKD_SHORT_LEASE"] = f"{variables['spark_short_lease_ms']}ms"
+def host_loss_properties(variables: Variables) -> dict[str, str]:
+    """Return sparkd's settings for the loss of a host, without those that have no effect or that the user sets directly."""
+    names = []
+    if 0 < variables["spark_silence_timeout_s"] < variables["spark_worker_timeout_s"]:
+        names.append("spark_silence_timeout_s")
+    if variables["spark_short_lease_ms"] and variables["spark_recovery_mode"] == "ZOOKEEPER":
+        names.append("spark_short_lease_ms")
     if variables["spark_silence_restarts_drivers"]:
-        environment["SPARKD_SILENCE_RESTARTS_DRIVERS"] = "true"
-    return environment
-
-
-def _has_overriding_property(variables: Variables, variable: str) -> bool:
-    """Return whether a variable has its recommended value while spark_defaults sets its property, which the environment would hide."""
-    is_explicit = any(key in recommended.explicit_properties(variables) for key in keys_of(variable))
-    return is_explicit and variable in recommended.in_effect(variables)
+        names.append("spark_silence_restarts_drivers")
+    # A Java property would hide the user's entry in spark-defaults.conf or in the environment.
+    assigned = [name for name, _, _ in shell_assignments.possible(environment_lines(variables))]
+    explicit = {*recommended.explicit_properties(variables), *given_environment(variables), *assigned}
+    return key_values(variables, *(name for name in names if explicit.isdisjoint(keys_of(name))))
 
 
 def environment_sections(variables: Variables) -> dict[str, dict[str, str]]:
@@ -135,7 +126,6 @@ def environment_sections(variables: Variables) -> dict[str, dict[str, str]]:
         },
         # This is not a property, because an older master that restarts during an upgrade would reject an unknown spark.sparkd.* key.
         "Masters accept only workers that have the cluster secret": {"SPARKD_APACHE_WORKERS": "false" if is_secure(variables) else ""},
-        "The timeouts with which masters detect a lost host": host_loss_environment(variables) if is_sparkd(variables) else {},
         "The log level of sparkd (default: info)": {
             "SPARKD_LOG_LEVEL": {"info": "", "trace": "debug"}.get(level, level) if is_sparkd(variables) else "",
         },
@@ -256,6 +246,7 @@ def daemon_properties(variables: Variables) -> dict[str, Any]:
             "spark.sparkd.latchRecord": variables["cluster_sparkd_latch_record"],
             **key_values(variables, "spark_session_timeout_ms"),
             "spark.sparkd.zookeeper.secretFile": variables["cluster_sparkd_zookeeper_secret"],
+            **host_loss_properties(variables),
         }
     else:
         properties = {"log4j2.configurationFile": f"{variables['spark_conf_dir']}/log4j2-daemon.properties"}

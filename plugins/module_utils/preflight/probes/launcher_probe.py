@@ -15,6 +15,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import LauncherRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import text_or_empty
 
+#: Job limits need these cgroup controllers.
+NEEDED_CONTROLLERS = ("memory", "cpu")
+
 
 def probe(request: LauncherRequest, running: Iterable[str], root: Path = Path("/")) -> LauncherFacts:
     """Return the facts that `launcher.evaluate` needs. ``running`` has the units of the running masters and workers."""
@@ -23,7 +26,7 @@ def probe(request: LauncherRequest, running: Iterable[str], root: Path = Path("/
     if not request:
         return facts
     if request["limits"]:
-        facts["controllers"] = _controllers(root)
+        facts["controllers"] = controllers(root)
         facts["outdated"] = _outdated(Path(request["install_root"]), running, root)
     for variable, code in request["code"].items():
         path = _untrusted(Path(code))
@@ -32,13 +35,13 @@ def probe(request: LauncherRequest, running: Iterable[str], root: Path = Path("/
     return facts
 
 
-def _controllers(root: Path) -> list[str]:
+def controllers(root: Path) -> list[str]:
     """Return the cgroup controllers that systemd can delegate."""
     cgroups = root / "sys/fs/cgroup"
     if (cgroups / "cgroup.controllers").exists():
         return (cgroups / "cgroup.controllers").read_text().split() if os.access(cgroups, os.W_OK) else []
     own = procfs.root_cgroup(root / "proc")
-    return [name for name in ("memory", "cpu") if os.access(f"{cgroups}/{name}{own}", os.W_OK)]
+    return [name for name in NEEDED_CONTROLLERS if os.access(f"{cgroups}/{name}{own}", os.W_OK)]
 
 
 def _outdated(install_root: Path, running: Iterable[str], root: Path) -> list[str]:

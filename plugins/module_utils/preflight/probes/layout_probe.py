@@ -1,4 +1,4 @@
-"""Read the host addresses, the host order, the workers' capacities and the recommended defaults from a host's deployed files."""
+"""Read the host addresses, the host order, the workers' capacities and the record of the defaults from a host's deployed files."""
 
 from __future__ import annotations
 
@@ -36,11 +36,12 @@ def probe(request: LayoutRequest, root: Path = Path("/")) -> LayoutFacts:
         "bindable": [name for name, address in addresses.items() if address == own and network_probe.can_bind(name)],
         "has_spark": Path(root, "etc/profile.d/spark-ha.sh").exists(),
         "network_test": read(network_probe.RECORD).strip(),
+        "defaults_record": read(f"{conf}/{DEFAULTS_RECORD}"),
+        "has_adaptive_defaults": "SPARKD_DEFAULTS" in read(f"{conf}/spark-defaults.conf"),
     }
     if request["master"]:
         result["addresses"] = " ".join(f"{name}={address}" for name, address in addresses.items())
         result["capacities"] = read(f"{conf}/{CAPACITY_RECORD}")
-        result["cluster_defaults"] = read(f"{conf}/{DEFAULTS_RECORD}")
         result["order"] = {
             "all": " ".join(addresses),
             "spark_masters": names("/etc/profile.d/spark-ha.sh", r"SPARKD_MASTERS=(\S+)")

@@ -161,10 +161,11 @@ class LayoutFacts(TypedDict, total=False):
     bindable: list[str]
     has_spark: bool
     network_test: str
+    defaults_record: str
+    has_adaptive_defaults: bool
     # Only a master reports the following keys.
     addresses: str
     capacities: str
-    cluster_defaults: str
     order: dict[str, str]
 
 

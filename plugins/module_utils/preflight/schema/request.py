@@ -121,12 +121,11 @@ class AutoSizeRequest(TypedDict):
     properties: dict[str, str]
 
 
-class ClusterDefaultsRequest(TypedDict):
-    """A master's recommended defaults. `fallbacks` has the value without cluster_defaults of each setting that the inventory omits."""
+class NewDefaultsRequest(TypedDict):
+    """The input of new_defaults.py. `expected` has the default of each compared setting that the inventory omits, as text."""
 
-    is_set: bool
-    record: str
-    fallbacks: dict[str, str]
+    accepted: bool
+    expected: dict[str, str]
 
 
 class PathUse(TypedDict, total=False):
@@ -198,7 +197,7 @@ class Profile(TypedDict):
     network: NetworkRequest
     sizes: SizesRequest
     auto_size: AutoSizeRequest | None
-    cluster_defaults: ClusterDefaultsRequest | None
+    new_defaults: NewDefaultsRequest
     storage: StorageRequest
     java_home: str
     java_version: int

@@ -46,7 +46,8 @@ class VerdictResult(TypedDict):
     layout: dict[str, str]  # The value of cluster_layout.
     switch: bool  # The run must stop the cluster to change its security settings.
     stops_zookeeper: bool  # The switch also stops the ensemble.
-    replaces_ssh_keys: bool  # The switch may turn separate users on.
+    turns_security_on: bool
+    may_turn_users_on: bool
     turns_users_on: bool
     secrets_differ: bool  # A host has missed a change of a secret or a CA.
     fragile: list[str]  # The hosts whose Apache worker cannot restart without killing executors.

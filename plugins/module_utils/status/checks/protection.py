@@ -10,7 +10,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status import 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
     abbreviate,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings, Problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings, Host, Problem
 
 
 def check_security(view: ClusterView, findings: Findings) -> None:
@@ -81,18 +81,31 @@ def check_authorities(view: ClusterView, findings: Findings) -> None:
 
 
 def check_missing_variable(view: ClusterView, findings: Findings) -> None:
-    """Record the first security variable that the run lacks. Probes without credentials fail, so their findings are removed."""
+    """Record the first security variable that the run lacks. Probes with the wrong credentials fail, so their findings are removed."""
+    if _is_open_by_omission(view):
+        findings.keep_only_lost_hosts()
+        message = "cluster_secure is not set, but the deployed cluster is open"
+        findings.problems.insert(0, Problem("variable_missing", "", message, security.open_cluster_fix(view.cluster.daemons)))
+        return
     for host in view.hosts:
-        if not host.probe:
-            continue
-        deployed = security.protections(host.probe.get("certificates", ()))
-        name = security.forgotten(deployed, host.unset, view.cluster.secure)
+        name = security.forgotten(_protections(host), host.unset, view.cluster.secure)
         if name:
             if not view.cluster.secure:
                 findings.keep_only_lost_hosts()
             message = f"{name} is not set, but the cluster was deployed with {name}: true"
             findings.problems.insert(0, Problem("variable_missing", "", message, security.forgotten_fix(name)))
             return
+
+
+def _protections(host: Host) -> list[str]:
+    return security.protections((host.probe or {}).get("certificates", ()))
+
+
+def _is_open_by_omission(view: ClusterView) -> bool:
+    """Return whether Spark is deployed, no host is secure, and the run does not set cluster_secure."""
+    if not view.cluster.secure or any("cluster_secure" in _protections(host) for host in view.hosts):
+        return False
+    return any("cluster_secure" in host.unset and any(map(host.is_installed, security.SPARK_UNITS)) for host in view.hosts)
 
 
 def check_unfinished_switch(view: ClusterView, findings: Findings) -> None:

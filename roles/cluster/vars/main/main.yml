@@ -28,8 +28,8 @@ cluster_spark_hosts: "{{ groups | spark_ha.standalone.spark_hosts }}"
 # The masters and workers that --limit excludes or that dropped out of this run.
 cluster_absent: "{{ (cluster_masters + cluster_workers) | unique | reject('in', ansible_play_hosts) }}"
 cluster_ensemble: "{{ [] if cluster_option.zookeeper_external else groups['zookeeper'] | default([]) }}"
-# The conditions of cluster_defaults read this number.
 cluster_zookeeper_count: "{{ (cluster_option.zookeeper_external or cluster_ensemble) | length }}"
+cluster_has_sparkd_with_zookeeper: "{{ spark_daemons == 'sparkd' and spark_recovery_mode == 'ZOOKEEPER' }}"
 
 # These tests use group_names, because searching a list of hosts on every host would take quadratic time.
 cluster_is_master: "{{ 'spark_masters' in group_names }}"
@@ -204,6 +204,25 @@ cluster_spark_java: "{{ cluster_unit_variables.spark_environment.JAVA_HOME | def
 
 # The Python that this project uses on a host. The role python creates this link.
 cluster_python: /opt/spark-ha/python3
+# The default of spark_python_packages. Spark 4.3 does not fully support pandas 3.
+cluster_pandas_packages: "{{ cluster_pandas_packages_by_spark['3' if cluster_spark_line.startswith('3.') else '4'] }}"
+cluster_pandas_packages_by_spark:
+  "3":
+    - pandas>=2.2,<3
+    # Recent versions of pyarrow fail to import with numpy 1, but do not declare that requirement.
+    - pyarrow>=18,<23
+    # pyspark.pandas and pyspark.ml need numpy 1.
+    - numpy<2; python_version < '3.13'
+    # numpy 1 has no wheels for these Pythons. Without this entry, uv cannot lock an offline bundle for all Pythons.
+    - numpy>=2; python_version >= '3.13'
+    # Spark 3.5 imports distutils, which Python 3.12 has removed.
+    - setuptools; python_version >= '3.12'
+  "4":
+    - pandas>=2.2,<3
+    - pyarrow>=18
+    - numpy>=1.23.2
+    # A Spark 3.5 in spark_extra_versions uses the same packages.
+    - setuptools; python_version >= '3.12'
 # The environments of spark_python_packages, and the launcher python3.
 cluster_packages_dir: /opt/spark-ha/packages
 cluster_extra_pythons: "{{ cluster_option.python_extra_versions | spark_ha.standalone.extra_pythons(cluster_packages_dir) }}"

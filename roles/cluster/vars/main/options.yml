@@ -5,6 +5,7 @@
 cluster_option:
   accept_application_loss: "{{ accept_application_loss | spark_ha.standalone.typed('bool', 'accept_application_loss') }}"
   accept_driver_loss: "{{ accept_driver_loss | spark_ha.standalone.typed('bool', 'accept_driver_loss') }}"
+  accept_new_defaults: "{{ accept_new_defaults | spark_ha.standalone.typed('bool', 'accept_new_defaults') }}"
   artifact_strip_components: "{{ artifact_strip_components | spark_ha.standalone.typed('int', 'artifact_strip_components') }}"
   backup_keep: "{{ backup_keep | spark_ha.standalone.typed('int', 'backup_keep') }}"
   backup_max_age_days: "{{ backup_max_age_days | spark_ha.standalone.typed('float', 'backup_max_age_days') }}"
@@ -109,7 +110,6 @@ cluster_option:
   spark_history_port: "{{ spark_history_port | spark_ha.standalone.typed('int', 'spark_history_port') }}"
   spark_history_properties: "{{ spark_history_properties | spark_ha.standalone.typed('dict', 'spark_history_properties') }}"
   spark_history_start_timeout_s: "{{ spark_history_start_timeout_s | spark_ha.standalone.typed('float', 'spark_history_start_timeout_s') }}"
-  spark_inherit_defaults: "{{ spark_inherit_defaults | spark_ha.standalone.typed('bool', 'spark_inherit_defaults') }}"
   spark_job_limits: "{{ spark_job_limits | spark_ha.standalone.typed('bool', 'spark_job_limits') }}"
   spark_keep_versions: "{{ spark_keep_versions | spark_ha.standalone.typed('int', 'spark_keep_versions') }}"
   spark_local_dir: "{{ spark_local_dir | spark_ha.standalone.typed('list', 'spark_local_dir') }}"

@@ -1,0 +1,1 @@
+../../shared/small_cluster.yml

@@ -1,0 +1,69 @@
+"""Stop a run that would apply the current defaults to a cluster that an earlier release deployed with other defaults. No I/O.
+
+Stored by 0.7.0 or earlier: these releases had the current defaults only if the inventory had the line cluster_defaults: "0.7". The hosts do
+not record that line, but from 0.6.0 on, the masters record the values of the settings that depended on it.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import text
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CURRENT_DEFAULTS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost, LayoutFacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, NewDefaultsRequest
+
+VARIABLE = "accept_new_defaults"
+CHANGELOG = "CHANGELOG.md#new-defaults"
+#: These variables distinguish "0.7" from "0.6", and from an inventory of the Apache daemons without the line.
+COMPARED_VARIABLES = (
+    "spark_class_archive",
+    "spark_python_packages",
+    "spark_shuffle_service",
+    "spark_silence_restarts_drivers",
+    "spark_silence_timeout_s",
+    "zookeeper_init_limit",
+    "zookeeper_leader_timeout_ms",
+    "zookeeper_session_timeout_max_ms",
+    "zookeeper_sync_limit",
+)
+
+
+def request(inventory: Inventory, host: str) -> NewDefaultsRequest:
+    """Return a host's input for `evaluate`."""
+    variables = inventory.values[host]
+    explicit = {*inventory.given[host], *recommended.explicit_properties(variables)}
+    settings = {name: variables[name] for name in COMPARED_VARIABLES if name in variables} | recommended.spark_defaults(variables)
+    expected = {name: text(value) for name, value in settings.items() if name not in explicit}
+    return NewDefaultsRequest(accepted=bool(as_bool(variables.get(VARIABLE))), expected=expected | {"spark_inherit_defaults": "true"})
+
+
+def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+    """Require the user's consent once. `facts` must include the masters outside this run."""
+    if any(need["new_defaults"]["accepted"] for need in needs.values()):
+        return
+    if any(measured["layout"].get("defaults_record") == CURRENT_DEFAULTS for measured in facts.values()):
+        return
+    masters = [host for host, measured in facts.items() if measured["layout"]["has_spark"] and "master" in measured["security"]["services"]]
+    if any(_has_other_defaults(needs[host]["new_defaults"], facts[host]["layout"], needs[host]["daemons"]) for host in masters):
+        problem = (
+            'An earlier release deployed this cluster with other defaults than those of cluster_defaults: "0.7", which now apply to every '
+            "cluster. They can change sizes, limits, timeouts and the Spark properties of jobs."
+        )
+        fix = f"read {CHANGELOG}, and copy the settings that you want to keep. Then run ansible-playbook site.yml -e {VARIABLE}=true"
+        yield Problem(tuple(masters), VARIABLE, "false", problem, fix)
+
+
+def _has_other_defaults(wanted: NewDefaultsRequest, deployed: LayoutFacts, daemons: str) -> bool:
+    # Without the line, sparkd lacked the adaptive defaults even if the inventory set every variable.
+    if daemons == "sparkd" and not deployed["has_adaptive_defaults"]:
+        return True
+    try:
+        recorded = dict(json.loads(deployed["defaults_record"]))
+    except (ValueError, TypeError):
+        return True
+    return any(text(recorded.get(name)) != value for name, value in wanted["expected"].items())
