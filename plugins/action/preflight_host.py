@@ -73,7 +73,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _measure_for_comparison(self, required: Requirements, arguments: ProbeArguments, variables: dict[str, Any]) -> HostResult:
         """Return what other hosts must match, from a host that this run does not deploy."""
         compared = ProbeArguments(
-            security=arguments["security"], layout=arguments["layout"], accounts=arguments["accounts"], java_home=arguments["java_home"]
+            security=arguments["security"],
+            layout=arguments["layout"],
+            accounts=arguments["accounts"],
+            java_home=arguments["java_home"],
+            units=arguments["units"],
         )
         result = self._measure(compared, variables)
         if "facts" in result:

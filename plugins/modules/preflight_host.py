@@ -37,6 +37,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.prob
     layout_probe,
     network_probe,
     paths_probe,
+    release_probe,
     security_probe,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import (
@@ -75,7 +76,7 @@ options:
   security_only:
     description: >-
       With O(from_inventory), read only what other hosts must match: the security settings, the layout, the account ids, and the versions
-      of Python and Java. Handled by the action plugin.
+      of Python, Java and the running daemons. Handled by the action plugin.
     type: bool
     default: false
   ports:
@@ -106,7 +107,7 @@ options:
     type: str
     default: ""
   units:
-    description: Units of masters and workers, whose daemon implementation is reported.
+    description: Units of masters and workers, whose daemon implementation and release are reported.
     type: list
     elements: str
     default: []
@@ -386,8 +387,8 @@ def python_version(path: str) -> str:
     return done.stdout.strip() if done.returncode == 0 else "missing"
 
 
-def kinds(units: list[str]) -> dict[str, str]:
-    """Return the daemon implementation ("sparkd" or "apache") that each running unit uses."""
+def running_daemons(units: list[str]) -> dict[str, list[bytes]]:
+    """Return the command line of each unit that runs sparkd or one of Apache's daemons."""
     found = {}
     for unit in units:
         try:
@@ -396,8 +397,8 @@ def kinds(units: list[str]) -> dict[str, str]:
         except (OSError, subprocess.SubprocessError):
             continue
         pid = done.stdout.strip()
-        found[unit] = daemon_kind(command_line(int(pid))) if pid.isdigit() else ""
-    return {unit: kind for unit, kind in found.items() if kind}
+        found[unit] = command_line(int(pid)) if pid.isdigit() else []
+    return {unit: arguments for unit, arguments in found.items() if daemon_kind(arguments)}
 
 
 def installed(root: str, link: str) -> str:
@@ -442,7 +443,8 @@ def gather_facts(module: AnsibleModule) -> dict[str, Any]:
 
 def measure(wanted: ProbeArguments) -> HostFacts:
     """Return all measurements of this host."""
-    daemons = kinds(wanted["units"])
+    command_lines = running_daemons(wanted["units"])
+    daemons = {unit: daemon_kind(arguments) for unit, arguments in command_lines.items()}
     spark_users = users(wanted["spark_root"], "spark-", wanted["spark_home"]) if wanted["spark_root"] else []
     return {
         "time": time.time(),
@@ -461,6 +463,7 @@ def measure(wanted: ProbeArguments) -> HostFacts:
         "sparkd_python": python_version(wanted["sparkd_python"]),
         "machine": platform.machine(),
         "daemons": daemons,
+        "sparkd_releases": {unit: release_probe.running_release(unit, arguments) for unit, arguments in command_lines.items()},
         "foreign": foreign_probe.probe(wanted["foreign"]),
         "storage": paths_probe.probe(wanted["storage"]),
         "security": security_probe.probe(wanted["security"]),

@@ -18,7 +18,6 @@ from ..coordination.api import MasterAddress
 from ..core import events as ev
 from ..core.cluster import Cluster
 from ..core.effects import Answer
-from ..core.features import SCHEDULES
 from ..core.ownership import SHARED_USER, runs_as
 from ..core.revocations import fingerprint
 from ..core.schedules import REQUEST_PREFIX, Schedule
@@ -32,7 +31,7 @@ from ..schedules.status import Change, FileCopies, Status, Wait
 from ..settings import MasterSettings
 from ..uploads.claims import share_of
 from ..util.clock import boot_s, wall_ms
-from .options import UnsupportedOption, require
+from .options import UnsupportedOption, require_supported_masters
 from .owners import Owners
 
 #: Seconds between two checks for due occurrences.
@@ -167,7 +166,7 @@ class Schedules:
         context = self._context()
         cluster, settings = context.cluster, self._master.settings
         try:
-            require(SCHEDULES, "the schedule", self._master.masters(), cluster.workers.values())
+            require_supported_masters("the schedule", self._master.masters(), cluster.workers.values())
         except UnsupportedOption as error:
             raise ScheduleError(409, str(error)) from None
         previous = cluster.schedules.get(requested.name)

@@ -2,6 +2,8 @@
 
 Every command carries the sender's epoch, which consists of the cluster id and a number that increases with each new leader. A worker
 rejects a command from another cluster. It also rejects a command whose epoch number is lower than the highest number it has accepted.
+
+Register, Standby and Leading carry the sender's `release`. Release 0.7.0 omits that field.
 """
 
 from __future__ import annotations
@@ -30,6 +32,7 @@ class Register:
     seen: Epoch | None = None
     processes: tuple[ProcessReport, ...] = ()
     applications: tuple[str, ...] = ()
+    release: str = field(default="", compare=False, kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,6 +72,7 @@ class Standby:
     t: ClassVar[str] = "standby"
     leader: MasterAddress | None = None
     features: tuple[str, ...] = field(default=(), compare=False)
+    release: str = field(default="", compare=False, kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,6 +82,7 @@ class Leading:
     t: ClassVar[str] = "leading"
     epoch: Epoch
     master: MasterAddress | None = None
+    release: str = field(default="", compare=False, kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)

@@ -114,6 +114,7 @@ def check(cluster: ProbedCluster, selected: SelectedLayout) -> list[Problem]:
     needs = cluster.needs
     return [
         *releases.evaluate(cluster.deployments, cluster.run.release, cluster.allows_downgrade),
+        *releases.check_running(measured_facts(cluster.all_probes), cluster.groups, cluster.run.release),
         *measured.judge(needs, cluster.probes, cluster.limits, cluster.spark_lines),
         *system.evaluate(needs, cluster.probes),
         *applications.judge(needs, cluster.probes, cluster.accepts_loss),

@@ -1,11 +1,14 @@
-"""Reject a checkout that is older than the release on the hosts. No I/O."""
+"""Reject a checkout that is older than the release on the hosts, and running daemons that are too old for an upgrade. No I/O."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import SERVICES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import HostDeployment, release_order
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import releases as supported
 
 VARIABLE = "preflight_allow_downgrade"
 MANUAL = "docs/upgrades.md#go-back-to-the-previous-release"
@@ -23,3 +26,41 @@ def evaluate(deployed: Mapping[str, HostDeployment], release: str, allows_downgr
     else:
         fix = f"update your checkout or collection to {newest}. To go back on purpose, follow {MANUAL}, and pass -e {VARIABLE}=true."
         yield Problem(tuple(newer), VARIABLE, "false", problem, fix)
+
+
+def check_running(facts: FactsByHost, groups: Mapping[str, Sequence[str]], release: str) -> Iterator[Problem]:
+    """Report the running sparkd daemons that cannot run together with those of this checkout's `release`."""
+    hosts: list[str] = []
+    daemons = []
+    stop_commands = []
+    # The workers stop first, so that the leader records the end of their drivers.
+    for service in (SERVICES["worker"], SERVICES["master"]):
+        too_old = _find_too_old(facts, service.unit)
+        if not too_old:
+            continue
+        hosts += too_old
+        name = service.unit.removesuffix(".service")
+        for version in sorted(set(too_old.values()), key=release_order):
+            daemons.append(f"{name} {version} on {name_list([host for host in too_old if too_old[host] == version])}")
+        pattern = service.group if set(too_old) == set(groups.get(service.group, ())) else ",".join(too_old)
+        # The module raw needs neither Python nor valid inventory variables.
+        stop_commands.append(f"ansible {pattern} -b -m raw -a 'systemctl stop {name}'")
+    if not hosts:
+        return
+    oldest = supported.OLDEST_SUPPORTED
+    problem = f"The daemons of spark-ha {release} run only with those of {oldest} or later, but these are running: {'; '.join(daemons)}."
+    fix = (
+        f"to keep the jobs running, first upgrade to spark-ha {oldest}. Or stop these daemons, which kills their jobs but keeps the "
+        f"records, and then run site.yml for all hosts. {supported.MANUAL} describes both ways. To stop the daemons, run:"
+    )
+    yield Problem(tuple(dict.fromkeys(hosts)), "sparkd", f"older than {oldest}", problem, "\n     ".join([fix, *stop_commands]))
+
+
+def _find_too_old(facts: FactsByHost, unit: str) -> dict[str, str]:
+    """Return the release of each host on which a unit runs a sparkd that is too old."""
+    too_old = {}
+    for host, measurements in facts.items():
+        running = measurements["sparkd_releases"].get(unit)
+        if running and release_order(running) < release_order(supported.OLDEST_SUPPORTED):
+            too_old[host] = running
+    return too_old

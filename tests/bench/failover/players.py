@@ -29,7 +29,7 @@ class Player:
 
     def __init__(self, number: int, cores: int, masters: tuple[tuple[str, int], ...], secret: bytes) -> None:
         host = f"10.0.{number // 250}.{number % 250}"
-        self.info = WorkerInfo(f"worker-20260101000000-{host}-7078", host, 7078, cores, 65536)
+        self.info = WorkerInfo(f"worker-20260101000000-{host}-7078", host, 7078, cores, 65536, cluster_secret_ids=("bench",))
         self.epoch: Epoch | None = None
         self.accepted: Epoch | None = None
         self.leader: Link | None = None

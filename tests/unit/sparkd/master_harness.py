@@ -14,6 +14,7 @@ import async_polling
 from memory_engine import MemoryEngine, MemoryEnsemble
 from polling import DEADLINE_S
 
+from sparkd.core.cluster_secrets import ClusterSecrets
 from sparkd.core.states import MasterStatus
 from sparkd.core.values import DriverDescription, Epoch, Policy, ProcessRef, ProcessReport, WorkerInfo
 from sparkd.master.daemon import Master
@@ -104,7 +105,8 @@ class Worker:
 
     def __init__(self, worker_id: str, cores: int) -> None:
         self.id = worker_id
-        self.info = WorkerInfo(worker_id, "127.0.0.1", 1 + zlib.crc32(worker_id.encode()) % 60_000, cores, 4096)
+        port = 1 + zlib.crc32(worker_id.encode()) % 60_000
+        self.info = WorkerInfo(worker_id, "127.0.0.1", port, cores, 4096, cluster_secret_ids=ClusterSecrets(SECRET).ids())
         self.links: list[Connection] = []
         self.seq = 0
 

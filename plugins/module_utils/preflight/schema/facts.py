@@ -216,6 +216,7 @@ class HostFacts(TypedDict):
     sparkd_python: str
     machine: str
     daemons: dict[str, str]  # The daemon implementation of each running unit.
+    sparkd_releases: dict[str, str]  # The release of each running unit's sparkd, or an empty string.
     foreign: ForeignFacts
     storage: StorageFacts
     security: SecurityFacts

@@ -5,11 +5,13 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Sequence
+from dataclasses import replace
 
 import pytest
 from master_harness import TRUE, MasterHarness, alive, engine_of, settings, until
 from memory_engine import MemoryEngine
 
+from sparkd import __version__
 from sparkd.coordination import records
 from sparkd.coordination.api import Interrupted, Loaded, Misconfigured, StoreUnavailable
 from sparkd.core.effects import Write
@@ -272,6 +274,22 @@ async def test_a_worker_of_another_cluster_or_a_newer_epoch_is_rejected(harness:
         assert words in (await worker.next(msg.Refused)).why
     cluster = leader.cluster()
     assert cluster is not None and not cluster.workers
+
+
+@pytest.mark.parametrize(
+    ("release", "secret_ids", "reply"),
+    [("", (), msg.Refused), ("", ("id",), msg.Accepted), ("0.9.0", (), msg.Accepted)],
+    ids=["0.6.0", "0.7.0", "later"],
+)
+async def test_only_a_worker_older_than_the_previous_release_is_rejected(harness: MasterHarness, release, secret_ids, reply) -> None:
+    leader = await harness.leading()
+    worker = await harness.worker(leader)
+    assert (await worker.next(msg.Leading)).release == __version__
+    worker.links[0].send(msg.Register(replace(worker.info, cluster_secret_ids=secret_ids), release=release))
+    response = await worker.next(reply)
+    if reply is msg.Refused:
+        assert "older than 0.7.0" in response.why
+        assert not leader.cluster().workers
 
 
 async def test_a_reconnecting_worker_replaces_its_old_connection(harness: MasterHarness) -> None:
