@@ -25,7 +25,7 @@ ACCESS_DIR = Path("/etc/spark-ha/access")
 PAGE_LIMIT = 16 * 1024 * 1024
 #: sparkd responds to this path with a summary whose size does not depend on the queue length.
 SUMMARY_PATH = "/json/?summary=true"
-#: Maximum size in bytes of a master's response. Apache's Master and earlier sparkd releases ignore `?summary=true` and list every driver,
+#: Maximum size in bytes of a master's response. Apache's Master ignores `?summary=true` and lists every driver,
 #: which takes 21 MB for 100,000 drivers.
 MASTER_PAGE_LIMIT = 128 * 1024 * 1024
 #: Maximum number of drivers in each list of a MasterPage. Ansible modules return these lists as results, so the lists must stay short.

@@ -117,11 +117,10 @@ def stale_bridges(interfaces: Iterable[Mapping[str, Any]], subnet: str, in_use: 
     ]
 
 
-def judge(container: Mapping[str, Any] | None, name: str, lab: str, spec: str, older_spec: str | None = None) -> tuple[str, str]:
+def judge(container: Mapping[str, Any] | None, name: str, lab: str, spec: str) -> tuple[str, str]:
     """Return the action for a lab host (create, recreate, start, unpause or probe) and the reason.
 
     :param container: the output of `podman container inspect`, or None if the container does not exist.
-    :param older_spec: the fingerprint of an older definition that an existing container may keep.
     :raises LabError: the container does not belong to this lab.
     """
     if container is None:
@@ -134,7 +133,7 @@ def judge(container: Mapping[str, Any] | None, name: str, lab: str, spec: str, o
             f"{f'the lab {owner!r} (lab_name)' if owner else 'something else'}. "
             f"Rename the host in the inventory, or remove the container: podman rm -f {name}"
         )
-    if labels.get(LABEL_SPEC) not in (spec, older_spec or spec):
+    if labels.get(LABEL_SPEC) != spec:
         return "recreate", "its image or definition changed"
     status = str(container["State"]["Status"])
     if status == "running":

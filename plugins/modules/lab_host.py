@@ -75,10 +75,6 @@ options:
     description: CPU limit. 0 means no limit.
     type: float
     default: 0
-  limits:
-    description: Recreate a container of an older release if its systemd cannot enforce limits, which is possible with cgroup v1.
-    type: bool
-    default: false
   user:
     description: User who may log in by key.
     type: str
@@ -141,8 +137,8 @@ exec "$0"
 """
 
 
-def definition(module: AnsibleModule, podman: Podman, *, writable_cgroups: bool = True) -> list[str]:
-    """Return the arguments of `podman run`. With cgroup v1, systemd needs `writable_cgroups` to apply limits and CPU weights."""
+def definition(module: AnsibleModule, podman: Podman) -> list[str]:
+    """Return the arguments of `podman run`. With cgroup v1, systemd needs writable cgroups to apply limits and CPU weights."""
     p = module.params
     machine = json.loads(podman("info", "--format", "json"))["host"]
     version = str(machine["cgroupVersion"])
@@ -166,7 +162,7 @@ def definition(module: AnsibleModule, podman: Podman, *, writable_cgroups: bool 
         args += ["--network-alias", alias]
     for volume in p["volumes"]:
         args += ["--volume", volume]
-    if writable_cgroups and version == "v1":
+    if version == "v1":
         args += ["--entrypoint", json.dumps(["/bin/sh", "-c", WRITABLE_CGROUPS])]
     if p["memory"]:
         args += ["--memory", p["memory"]]
@@ -210,9 +206,7 @@ def ensure(module: AnsibleModule, podman: Podman) -> tuple[bool, str]:
     mounted = sources(p["name"], p["volumes"])
     args = definition(module, podman)
     spec = fingerprint(args, p["image"])
-    # Older releases made the cgroups writable only for job limits. Such a container is kept, because recreating it deletes its data.
-    older_spec = fingerprint(definition(module, podman, writable_cgroups=p["limits"]), p["image"])
-    action, reason = judge(podman.inspect("container", p["name"]), p["name"], p["lab"], spec, older_spec)
+    action, reason = judge(podman.inspect("container", p["name"]), p["name"], p["lab"], spec)
     if action == "probe":
         # After the controller has lost power, podman may report a dead container as running.
         if podman.ok("exec", p["name"], "true"):
@@ -246,7 +240,6 @@ def main() -> None:
             "volumes": {"type": "list", "elements": "str", "default": []},
             "memory": {"type": "str", "default": ""},
             "cpus": {"type": "float", "default": 0},
-            "limits": {"type": "bool", "default": False},
             "user": {"type": "str", "required": True},
             "authorized_key": {"type": "str", "required": True, "no_log": False},
             "timeout": {"type": "int", "default": 60},

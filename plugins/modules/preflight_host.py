@@ -468,7 +468,7 @@ def measure(wanted: ProbeArguments) -> HostFacts:
         "storage": paths_probe.probe(wanted["storage"]),
         "security": security_probe.probe(wanted["security"]),
         "accounts": accounts_probe.probe(wanted["accounts"]),
-        "launcher": launcher_probe.probe(wanted["launcher"], daemons),
+        "launcher": launcher_probe.probe(wanted["launcher"]),
         "layout": layout_probe.probe(wanted["layout"]),
         "deployment": record_file.read(),
         "master": master(wanted["master_page"]) if wanted["master_page"] and "spark-master.service" in daemons else {},

@@ -46,7 +46,7 @@ EXAMPLES = r"""
   become: true
   sparkd_install:
     archive: "{{ trees['3.11-x86_64'] }}"
-    dest: /opt/sparkd/sparkd-0.1.0-3.11-x86_64-0123456789ab
+    dest: /opt/sparkd/sparkd-0.7.0-3.11-x86_64-0123456789ab
     home: /opt/sparkd/current
     python: /usr/bin/python3
 """

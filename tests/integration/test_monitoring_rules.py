@@ -105,18 +105,13 @@ CASES: dict[str, tuple[Mapping[str, str], Mapping[str, str], list[str]]] = {
     ),
     "certificates expire in 15 days": (
         SPARKD,
-        {'sparkd_certificate_expiry_seconds{host="a"}': "1296000x240", "spark_monitoring_certificate_expiry_seconds{}": "1296000x240"},
+        {'sparkd_certificate_expiry_seconds{host="a"}': "1296000x240"},
         [],
     ),
     "one certificate expires in 13 days": (
         SPARKD,
         {'sparkd_certificate_expiry_seconds{host="a"}': "9999999x240", 'sparkd_certificate_expiry_seconds{host="w1"}': "1123200x240"},
         ["SparkCertificateExpires"],
-    ),
-    "the client certificate expires in 13 days": (
-        SPARKD,
-        {"spark_monitoring_certificate_expiry_seconds{}": "1123200x240"},
-        ["SparkMonitoringCertificateExpires"],
     ),
     **{
         f"backups at 0 s and {newest} s with a limit of {limit} s": (

@@ -15,7 +15,7 @@ NAMES_FIX = "run ansible-playbook site.yml, which repairs /etc/hosts, or correct
 def check_names(masters: Sequence[MasterReport]) -> Iterator[Problem]:
     """Yield a problem for each master that cannot resolve the name of a running host. DNS may omit a host that is down."""
     for master in masters:
-        names = [one.host for one in master.connections or () if one.error == tcp_probe.UNRESOLVED and _host_is_up(one.host, masters)]
+        names = [one.host for one in master.connections if one.error == tcp_probe.UNRESOLVED and _host_is_up(one.host, masters)]
         if names:
             message = f"the master on {master.host} cannot resolve these names: {', '.join(dict.fromkeys(names))}"
             yield Problem("name_resolution", master.host, message, NAMES_FIX)
@@ -25,7 +25,7 @@ def blocked_connections(masters: Sequence[MasterReport]) -> list[tuple[str, Conn
     """Return each failed connection to a running service, with the host of the master that made it."""
     blocked = []
     for master in masters:
-        for connection in master.connections or ():
+        for connection in master.connections:
             if connection.error not in ("", tcp_probe.UNRESOLVED) and _should_accept(connection, masters):
                 blocked.append((master.host, connection))
     return blocked
@@ -54,7 +54,7 @@ def zookeeper_errors(host: str, masters: Sequence[MasterReport]) -> set[str]:
 def _connections_to(host: str, masters: Sequence[MasterReport]) -> Iterator[Connection]:
     """Yield all masters' probes of a host."""
     for master in masters:
-        for connection in master.connections or ():
+        for connection in master.connections:
             if connection.host == host:
                 yield connection
 

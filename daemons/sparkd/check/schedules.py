@@ -15,7 +15,7 @@ def cluster_problems(schedules: Sequence[Row], unreadable: Sequence[str]) -> Ite
     for schedule in schedules:
         yield from (_parse(problem) for problem in schedule["problems"] if problem["fails_cluster_check"])
     for name in unreadable:
-        fix = "upgrade the masters if they run release 0.6.0 or earlier, and otherwise submit the schedule again"
+        fix = "submit the schedule again"
         yield Problem("schedule_unreadable", "", f"the leader cannot read the schedule {name}, which therefore starts no runs", fix)
 
 

@@ -96,7 +96,7 @@ class JobVersions:
             return Platform.of(self._cluster(), self._offer, self._python)
 
     def apply(self, description: Mapping[str, Any]) -> dict[str, Any]:
-        """Return a description with the selected versions. The default versions add nothing, so older leaders accept the result."""
+        """Return a description with the selected versions. The default versions add nothing."""
         if description.get("kind") == "python":
             self._select_if_requested()
         result = dict(description)
@@ -111,7 +111,6 @@ class JobVersions:
         if setting and interpreter != path:
             raise ClientError(f"The job's packages were built for {path}, but {setting} is {interpreter}. Remove that setting.")
         result["python_version"] = self._python.minor
-        # Older daemons also apply these settings, so the job keeps its Python after a rollback.
         result["properties"] = {**properties, **dict.fromkeys(INTERPRETER_KEYS, path)}
         result["environment"] = {**environment, "PYSPARK_PYTHON": path}
         return result

@@ -65,8 +65,7 @@ def run(argv: list[str]) -> int:
     if not applied:
         state = "still accepts work" if not args.undo else "is still drained" if found["drained"] else "is still decommissioned"
         raise Failure(
-            f"{worker_id} {state}: it has not applied the request, possibly because "
-            "it runs an older release. The request is saved. Run `systemctl restart spark-worker` to apply it"
+            f"{worker_id} {state}: it has not applied the request. The request is saved. Run `systemctl restart spark-worker` to apply it"
         )
     return 1 if args.wait and (found["executors"] or found["drivers"]) else 0
 

@@ -212,8 +212,7 @@ def _kill(client: Client, entity: str, give_up: bool) -> str:
         try:
             return client.kill_application(entity)
         except Refused as refusal:
-            # An older master cannot kill applications and responds with 405.
-            raise (no_driver if refusal.status in (404, 405) else refusal) from None
+            raise (no_driver if refusal.status == 404 else refusal) from None
 
 
 def _add_filters(options: argparse.ArgumentParser) -> argparse._ArgumentGroup:
@@ -235,7 +234,7 @@ def _state(args: argparse.Namespace) -> str:
 
 
 def _matching(rows: Sequence[Mapping[str, Any]], args: argparse.Namespace, user_drivers: Collection[str] = ()) -> list[Mapping[str, Any]]:
-    """Return the rows that match all filters. The client must filter, because an older master would ignore a filter.
+    """Return the rows that match all filters.
 
     An application also matches --user if its driver's id is in `user_drivers`.
     """

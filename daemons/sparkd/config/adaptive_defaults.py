@@ -1,7 +1,7 @@
 """Adapts the recommended defaults that depend on a job's other settings. No I/O.
 
 PROPERTY records these defaults, and a value that still equals its record is not a user's choice. core/sizes.py does the same for sizes,
-but older leaders would ignore its property if it had a new field.
+in a property of its own.
 """
 
 from __future__ import annotations

@@ -28,12 +28,6 @@ def spark_auth(found: ParsedConfig) -> SparkAuth | None:
     )
 
 
-def require_encryption(found: ParsedConfig) -> bool:
-    """Return whether the daemon rejects peers that cannot encrypt the control protocol."""
-    required = found.value(keys.REQUIRE_ENCRYPTION)
-    return bool(found.value(keys.AUTHENTICATE) if required is None else required)
-
-
 def web_tls(found: ParsedConfig) -> TlsFiles | None:
     """Return the TLS files of the web UI and the REST server, or None if they use plain HTTP."""
     if not found.value(keys.WEB_KEY_FILE):

@@ -17,7 +17,6 @@ CRYPTO = "spark.network.crypto.enabled"
 CIPHER = "spark.network.crypto.cipher"
 ENGINE_VERSION = "spark.network.crypto.authEngineVersion"
 SASL_FALLBACK = "spark.network.crypto.saslFallback"
-REQUIRE_ENCRYPTION = "spark.sparkd.requireEncryption"
 WEB_KEY_FILE = "spark.sparkd.web.tls.keyFile"
 WEB_CA_FILE = "spark.sparkd.web.tls.caFile"
 USERS_FILE = "spark.sparkd.web.usersFile"
@@ -57,12 +56,7 @@ SPARK_AUTHENTICATION = (
         idle(name, f"does nothing without {AUTHENTICATE}, and is rejected with it: {_WEAK_SASL}", "false", shared=True, same=True)
         for name in ("spark.authenticate.enableSaslEncryption", "spark.network.sasl.serverAlwaysEncrypt")
     ),
-    Key(
-        REQUIRE_ENCRYPTION,
-        "whether to reject masters and workers of older sparkd releases, which cannot encrypt the connection between them",
-        parse=v.boolean,
-        shown=AUTHENTICATE,
-    ),
+    idle("spark.sparkd.requireEncryption", "masters and workers always encrypt the connection between them"),
 )
 
 WEB_SECURITY = (

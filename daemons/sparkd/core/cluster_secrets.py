@@ -63,7 +63,7 @@ class ClusterSecrets:
 
 
 def stage_of(ids: Sequence[str], newest_id: str) -> Stage:
-    """Return the stage of a daemon that reports these `ClusterSecrets.ids`. Releases up to 0.6.0 report none."""
+    """Return the stage of a daemon that reports these `ClusterSecrets.ids`."""
     if newest_id not in ids:
         return Stage.LACKS
     if ids[0] != newest_id:

@@ -671,8 +671,6 @@ def follow(cluster: ClusterState, worker: Worker, processes: tuple[ProcessReport
             cluster.touch("driver", driver.id)
     for former_id in sorted(formers):
         cluster.note(f"worker {former_id}", "-", "-", f"its id changed to {worker.id}")
-        if not worker.info.finds_living:
-            continue
         for driver_id in sorted(cluster.drivers_of.get(former_id, ()), key=lambda known: cluster.drivers[known].number):
             lose(cluster, cluster.drivers[driver_id], now, f"worker {former_id} has lost its id and its journal", ended=True)
 
@@ -708,13 +706,7 @@ def reconcile(cluster: ClusterState, worker: Worker, reported: set[ProcessRef], 
         elif driver.confirmed:
             # The worker reported this driver as running earlier, but omits it now. The file in which the worker records its processes must
             # have been deleted.
-            cause = f"worker {worker.id} no longer reports attempt {driver.attempt}"
-            if worker.info.finds_living:
-                lose(cluster, driver, now, cause, ended=True)
-            else:
-                _mark_unknown(
-                    cluster, driver, now, f"{cause}; the driver may still be running; upgrade sparkd on that worker so that it can check"
-                )
+            lose(cluster, driver, now, f"worker {worker.id} no longer reports attempt {driver.attempt}", ended=True)
         else:
             worker.occupy(driver.ref, *driver.shape, driver.resources)
             cluster.move_driver(

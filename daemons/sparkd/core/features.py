@@ -2,6 +2,9 @@
 
 A daemon ignores the fields that it does not know. Each feature that an older daemon would ignore therefore has a row in FEATURES. The
 leader rejects its use while a standby lacks it, and starts a driver that needs it only on a worker that has it.
+
+Every supported master has all features up to SCHEDULES, but must announce them to a leader of 0.7.0. The workers' features also keep
+drivers off Apache's workers, and off hosts without a contact directory.
 """
 
 from __future__ import annotations
@@ -18,7 +21,7 @@ DISCONNECT_TIMEOUTS = "disconnect-timeouts"
 SCHEDULES = "schedules"
 
 # No driver selects a worker by the following features, so they have no row.
-#: The worker can send the files in a driver's working directory.
+#: The worker can send the files in a driver's working directory. A leader of 0.7.0 requires this announcement.
 FETCH = "fetch"
 #: The worker enforces memory limits.
 LIMITS = "limits"

@@ -1,7 +1,7 @@
 """Signing keys and cluster secrets that a rotation has replaced, and the time until which each stays valid. No I/O.
 
 site.yml installs a history of each on the masters. The leader stores each retired key as a Revocation, which reaches the masters that
-missed the rotation. Release 0.5.0 keeps such a record without enforcing it, so the record uses only the fields of that release.
+missed the rotation.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The stored form of a schedule, and the request ids of its runs. The package `schedules` has the rules. No I/O.
 
-A schedule is a record of the kind "meta", because releases up to 0.6.0 keep such a record unchanged in the store and in backups.
+A schedule is stored as a record of the kind "meta", in the store and in backups.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ from .entities import UNLIMITED
 
 VARIABLE = "SPARKD_SIZES"
 PROPERTY = f"spark.executorEnv.{VARIABLE}"
-#: This variable is set if a user has chosen the executor's cores. PROPERTY cannot express that, and older leaders ignore a changed format.
+#: This variable is set if a user has chosen the executor's cores. PROPERTY cannot express that, and its format is stored in records.
 CHOSEN_CORES_VARIABLE = "SPARKD_CHOSEN_CORES"
 CHOSEN_CORES_PROPERTY = f"spark.executorEnv.{CHOSEN_CORES_VARIABLE}"
 EXECUTOR_CORES = "spark.executor.cores"

@@ -13,7 +13,6 @@ KID_PREFIX = "user:"
 def user_key(signing_key: bytes, user: User) -> bytes:
     """Return the key that signs a user's tokens.
 
-    It depends on the user's secret or salt, so the tokens expire with that value. Masters of release 0.2.0, which treat an unknown role
-    as operator, find the signature wrong.
+    It depends on the user's secret or salt, so the tokens expire with that value.
     """
     return hmac.digest(signing_key, f"{user.name}:{user.secret}{user.salt}".encode(), "sha256")

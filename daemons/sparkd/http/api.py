@@ -214,7 +214,8 @@ class _Api:
 
     async def defaults(self, _: web.Request) -> web.Response:
         try:
-            return json_response(dataclasses.asdict(self.daemon.job_defaults()))
+            # A client of 0.7.0 fails without `older_master`.
+            return json_response({"properties": self.daemon.job_defaults(), "older_master": ""})
         except FileProblem as problem:
             return error(f"The cluster's defaults cannot be used: {problem}", 409)
 

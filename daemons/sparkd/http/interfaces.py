@@ -7,7 +7,6 @@ leader whose process was paused for a long time therefore reports STANDBY in its
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from ..coordination.api import MasterAddress, SetAside
@@ -27,14 +26,6 @@ if TYPE_CHECKING:
     from ..schedules.status import Change, FileCopies, Status
 
 T = TypeVar("T")
-
-
-@dataclass(frozen=True, slots=True)
-class JobDefaults:
-    """The portable defaults that a submission inherits now. `properties` is None if the inheritance is off or waits for `older_master`."""
-
-    properties: Mapping[str, str] | None = None
-    older_master: str = ""
 
 
 class ClusterSource(Protocol):
@@ -89,7 +80,7 @@ class MasterInterface(ClusterSource, Protocol):
     def coordination(self) -> Mapping[str, object]: ...  # The result of Engine.describe().
     def figures(self) -> Mapping[str, float]: ...  # The daemon's counters and gauges, by metric name without the sparkd_ prefix.
     def check_submission(self, description: DriverDescription) -> Answer: ...  # Raises NotAlive.
-    def job_defaults(self) -> JobDefaults: ...  # Raises NotAlive or FileProblem.
+    def job_defaults(self) -> Mapping[str, str] | None: ...  # Raises NotAlive or FileProblem.
     def revocations(self) -> Mapping[str, Revocation]: ...
     def key_expiry_s(self, key_id: str) -> float: ...
     def missed_rotation(self) -> bool: ...

@@ -2,8 +2,8 @@
 
 Source of the fields: org.apache.spark.deploy.JsonProtocol (writeMasterState, writeClusterUtilization, writeWorkerState).
 
-/json/?summary=true returns the fields of /json/, but truncates the long lists. Apache's Master and older sparkd releases ignore the
-parameter and return the full state. A client can therefore send the same request to any master.
+/json/?summary=true returns the fields of /json/, but truncates the long lists. Apache's Master ignores the
+parameter and returns the full state. A client can therefore send the same request to any master.
 """
 
 from __future__ import annotations

@@ -8,9 +8,7 @@ from pathlib import Path
 from ..config.files import FileProblem
 from ..config.sources import property_file
 from ..core.entities import Worker
-from ..core.features import DEFAULTS
 from ..core.values import DriverDescription
-from ..http.interfaces import JobDefaults
 from ..shared.secret_keys import is_secret
 
 
@@ -39,15 +37,13 @@ class DefaultsFile:
         return self._properties
 
 
-def inheritance_warning(description: DriverDescription, defaults: JobDefaults, workers: Iterable[Worker]) -> str:
-    """Return a warning if a daemon without the feature can keep the defaults from a submitted driver, or ""."""
-    if defaults.older_master:
-        return f"The job does not inherit the cluster's defaults, because the master {defaults.older_master} runs an older sparkd."
+def inheritance_warning(description: DriverDescription, workers: Iterable[Worker]) -> str:
+    """Return a warning if a submitted driver can start on an Apache worker, which adds no defaults. Otherwise return ""."""
     # Other drivers wait for a suitable worker. A jar cannot, because the cluster may have only Apache's workers.
     if description.inherits_defaults and description.kind == "jvm":
         for worker in workers:
-            if worker.connected and DEFAULTS not in worker.info.features:
-                return f"The job may lack the cluster's defaults if it starts on {worker.info.host}. Upgrade sparkd on that worker."
+            if worker.connected and worker.info.protocol == "spark":
+                return f"The job may lack the cluster's defaults if it starts on {worker.info.host}, which is an Apache worker."
     return ""
 
 

@@ -1,7 +1,6 @@
 """The maintenance file in the control directory, which keeps a worker drained across restarts, reboots and leader changes.
 
-`sparkd drain` writes the file whether or not the worker is running. A running worker applies it within 1 s. Workers of the first release
-ignore the file.
+`sparkd drain` writes the file whether or not the worker is running. A running worker applies it within 1 s.
 """
 
 from __future__ import annotations
@@ -13,7 +12,7 @@ from .files import Layout, read_json
 from .shim import sync_directory, write_json
 
 #: "" means in service. "out" accepts no new work but keeps running processes. "move" also terminates supervised drivers, and
-#: "end" terminates all processes. An older worker treats "move" as "out".
+#: "end" terminates all processes.
 MaintenanceMode = Literal["", "out", "move", "end"]
 NAME = "maintenance.json"
 #: This file asks the running worker to undo a decommissioning, which the worker keeps only in memory.

@@ -17,7 +17,7 @@ from pathlib import Path
 from ..config.child_env import for_account, inherited
 from ..config.files import conf_dir
 from ..config.security_keys import SEPARATE_USERS
-from ..core.resources import Addresses, counted, covers, in_words, needs_of
+from ..core.resources import Addresses
 from ..core.values import ApplicationDescription, DriverDescription, Json, RunAs
 from ..rpc.java.graph import StreamError
 from ..rpc.spark import codec
@@ -198,10 +198,6 @@ class Preparer:
     async def _executor(self, process: ActiveProcess, application: ApplicationDescription, directory: Path) -> launch.Launch:
         place = self._place(self.layout.attempt(process.ref), directory, self.homes.of(application.spark_line))
         described = await asyncio.to_thread(self._described, application)
-        profile = described.default_profile
-        if profile.id == process.profile_id and not covers(counted(process.report.resources), needs_of(profile.resources)):
-            lacking = in_words(needs_of(profile.resources))
-            raise launch.LaunchError(f"the executor needs {lacking}, but this master does not assign resources; upgrade the master")
         dirs = await self._scratch(process)
         if process.run_as is not None:
             place = await asyncio.to_thread(self._as_owner, place, process.run_as, dirs)

@@ -177,7 +177,7 @@ class ForgetApplication:
 class Aside:
     """Reports that the worker is temporarily excluded from scheduling.
 
-    `why` is shown in the worker's web UI. An empty `why` lifts the exclusion. Workers of the first sparkd release ignore this message.
+    `why` is shown in the worker's web UI. An empty `why` lifts the exclusion.
     """
 
     t: ClassVar[str] = "aside"

@@ -16,7 +16,7 @@ HOP = frozenset(
     )
 )
 
-#: The submitter's local user name, percent-encoded. It is a header, because masters of earlier releases reject unknown fields in the body.
+#: The submitter's local user name, percent-encoded.
 USER_HEADER = "X-Sparkd-User"
 
 

@@ -144,18 +144,6 @@ groups:
             host and the file. If the inventory supplies the certificate or its CA, replace it before you run the command.
           command: ansible-playbook site.yml
 
-      # playbooks/monitoring.yml writes a recording rule for this metric.
-      - alert: SparkMonitoringCertificateExpires
-        expr: spark_monitoring_certificate_expiry_seconds - time() < 14 * 86400
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: Prometheus's client certificate for the Spark cluster {{ $labels.cluster }} expires in {{ $value | humanizeDuration }}
-          meaning: >-
-            Users are not affected, but Prometheus cannot scrape the workers after the certificate expires. Run site.yml, then run the
-            command and reload Prometheus.
-          command: ansible-playbook playbooks/monitoring.yml
-
   - name: sparkd-work
     rules:
       - alert: SparkSubmissionWaits

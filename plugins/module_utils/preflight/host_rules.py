@@ -129,7 +129,7 @@ def check(cluster: ProbedCluster, selected: SelectedLayout) -> list[Problem]:
         *runtime_versions.evaluate(needs, cluster.all_probes),
         *layout.problems(selected.hosts, selected.addresses),
         *_check_switch(cluster),
-        *launcher.evaluate(needs, cluster.successful_probes, stops_all=bool(cluster.switch)),
+        *launcher.evaluate(needs, cluster.successful_probes),
     ]
 
 

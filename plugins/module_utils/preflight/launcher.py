@@ -34,19 +34,15 @@ def request(inventory: Inventory, host: str) -> LauncherRequest:
     return {
         "limits": bool(as_bool(get(LIMITS))),
         "users": bool(as_bool(get("spark_separate_users"))),
-        "install_root": str(get("sparkd_install_root")),
         "code": {name: str(get(name)) for name in ("sparkd_python", "sparkd_install_root", "sparkd_home") if runs and get(name)},
     }
 
 
-def evaluate(needs: NeedsByHost, probes: ProbesByHost, stops_all: bool) -> Iterator[Problem]:
-    """Return the problems of the probed hosts. ``stops_all`` is true if the run stops all daemons before it starts any."""
+def evaluate(needs: NeedsByHost, probes: ProbesByHost) -> Iterator[Problem]:
+    """Return the problems of the probed hosts."""
     for host, probe in probes.items():
         need = needs[host]["launcher"]
         found = probe["facts"]["launcher"]
-        if found.get("outdated") and not stops_all:
-            problem = f"{' and '.join(found['outdated'])} must be upgraded first, because the running release would ignore the limits."
-            yield Problem((host,), LIMITS, "true", problem, f"run site.yml once with -e {LIMITS}=false, and then without that option.")
         if not need["code"]:
             continue
         if need["limits"] and (missing := [name for name in NEEDED_CONTROLLERS if name not in found["controllers"]]):

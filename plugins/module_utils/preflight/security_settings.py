@@ -26,7 +26,6 @@ REQUIRED = {
     "spark.ssl.ui.needClientAuth": ("true", "any client could read the applications' web UIs"),
     "spark.ssl.historyServer.enabled": ("true", "any client could read the history server"),
     "spark.ssl.historyServer.needClientAuth": ("true", "any client could read the history server"),
-    "spark.sparkd.requireEncryption": ("true", "masters would accept unencrypted workers"),
     "SPARKD_APACHE_WORKERS": ("false", "any client with Spark's secret could register a worker and receive other users' drivers"),
     "spark.sparkd.rest.allowed": ("", _OPEN_REST),
     "spark.sparkd.rest.openToAll": ("false", _OPEN_REST),

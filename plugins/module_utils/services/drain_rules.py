@@ -35,8 +35,8 @@ def ignored(found: Mapping[str, Any], state: str) -> str:
         stopped = f"{found['worker']} is no longer drained, but it is not connected to the leader. Start it with playbooks/start.yml"
         return "" if state == "out" else stopped
     return (
-        f"{found['worker']} {'still accepts work' if state == 'out' else 'is still out for maintenance'}: it ignored the request, as "
-        "workers of older releases do. Restart it (systemctl restart spark-worker) and run the playbook again"
+        f"{found['worker']} {'still accepts work' if state == 'out' else 'is still out for maintenance'}: it has not applied the request. "
+        "Restart it (systemctl restart spark-worker) and run the playbook again"
     )
 
 

@@ -18,7 +18,7 @@ from urllib.parse import quote
 #: The request timeout in seconds, and the maximum response size.
 TIMEOUT_S = 2.0
 LIMIT_BYTES = 128 * 1024 * 1024
-#: With summary=true, sparkd lists only a limited number of drivers. The Apache Master and older sparkd releases ignore the parameter.
+#: With summary=true, sparkd lists only a limited number of drivers. The Apache Master ignores the parameter.
 SUMMARY_PATH = "/json/?summary=true"
 #: The maximum number of driver IDs in one lookup request. The IDs are part of the URL, and the master limits the request line to 8 kB.
 LOOKUP_IDS = 100

@@ -104,7 +104,6 @@ _drill_end_drivers:
 _drill_site_runs: "{{ _drill_notes | selectattr('do', 'eq', 'site') | list }}"
 _drill_site_step: "{{ __drill_plan.plan.steps | selectattr('do', 'eq', 'site') | first }}"
 # The PATH for the drill's scripts. It starts with the directory of cluster_python, a symlink to the Python interpreter that spark-ha uses.
-# Hosts deployed by an earlier release lack that symlink, and use the system's python3 instead.
 _drill_path: PATH={{ cluster_python | dirname }}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 # The cluster settings that the step builders use (Scene.settings).
 _drill_settings:

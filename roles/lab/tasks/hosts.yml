@@ -51,7 +51,6 @@
     volumes: "{{ ([_lab_cache_volume] if cluster_option.lab_mount_cache else []) + [_lab_apt_volume] + cluster_option.lab_volumes }}"
     memory: "{{ lab_memory }}"
     cpus: "{{ cluster_option.lab_cpus }}"
-    limits: "{{ cluster_has_launcher }}"
     user: "{{ lab_user }}"
     authorized_key: "{{ __lab_key.stdout.split()[:2] | join(' ') }} {{ _lab_key_comment }}"
     timeout: "{{ cluster_option.lab_boot_timeout_s }}"

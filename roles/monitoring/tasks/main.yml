@@ -34,18 +34,10 @@
   become: true
   tags: [monitoring_configure]
   block:
-    # This task comes first because its errors are not hidden by no_log.
-    - name: Read the expiry times of the certificates
+    - name: Read the CA certificate
       ansible.builtin.slurp:
-        src: "{{ cluster_tls_dir }}/expiry.json"
-      register: __monitoring_expiry
-
-    - name: Read the CA certificate and the client certificate
-      ansible.builtin.slurp:
-        src: "{{ cluster_access_dir }}/{{ item }}"
-      loop: [web-ca.pem, web.pem]
-      no_log: true
-      register: __monitoring_access
+        src: "{{ cluster_access_dir }}/web-ca.pem"
+      register: __monitoring_ca
 
 - name: Read the masters' lists of revoked tokens
   when: cluster_option.cluster_secure and cluster_is_master
@@ -110,9 +102,8 @@
     - name: Remove the files of a cluster that is no longer secure
       when: not cluster_option.cluster_secure
       ansible.builtin.file:
-        path: "{{ item }}"
+        path: "{{ _monitoring_secure_dir }}"
         state: absent
-      loop: ["{{ _monitoring_secure_dir }}", "{{ _monitoring_client_rules }}"]
 
     - name: Find the secure clusters that share the directory
       ansible.builtin.find:

@@ -1,5 +1,5 @@
 ---
-# Prometheus sets the CA, the token and the client certificate per job, so each secure cluster has its own jobs and targets files.
+# Prometheus sets the CA and the token per job, so each secure cluster has its own jobs and targets files.
 - name: Create the cluster's directory
   ansible.builtin.file:
     path: "{{ _monitoring_secure_dir }}"
@@ -9,7 +9,7 @@
 - name: Write the CA certificate
   ansible.builtin.copy:
     dest: "{{ _monitoring_secure_dir }}/web-ca.pem"
-    content: "{{ __monitoring_access.results[0].content | b64decode }}"
+    content: "{{ __monitoring_ca.content | b64decode }}"
     mode: "0600"
   diff: false
 
@@ -29,33 +29,11 @@
     mode: "0644"
   loop: "{{ _monitoring_tls_jobs }}"
 
-# Earlier releases scraped the workers with a client certificate, and a copy of their prometheus.yml may still name that file.
-- name: Renew the client certificate of an earlier release
+# Stored by 0.2.0: a client certificate, with which Prometheus scraped the workers. This task is last, so that the tokens already exist.
+- name: Reject a client certificate that can read job logs
   when: (_monitoring_secure_dir ~ '/web.pem') is exists
-  block:
-    - name: Write the client certificate
-      ansible.builtin.copy:
-        dest: "{{ _monitoring_secure_dir }}/web.pem"
-        content: "{{ __monitoring_access.results[1].content | b64decode }}"
-        mode: "0600"
-      no_log: true
-      diff: false
-
-    # site.yml does not renew this copy of the client certificate, so the copy needs its own alert.
-    - name: Record the expiry time of the client certificate
-      ansible.builtin.copy:
-        dest: "{{ _monitoring_client_rules }}"
-        content: "{{ {'groups': [{'name': 'spark-client-certificate', 'rules': [_monitoring_client_rule]}]} | to_nice_yaml(indent=2) }}"
-        mode: "0644"
-
-    - name: Explain how to retire the client certificate
-      ansible.builtin.debug:
-        msg: >-
-          {{ _monitoring_secure_dir | realpath }}/web.pem can also read job logs. When Prometheus uses the new prometheus.yml,
-          delete that file, and revoke the previous token with: sparkd revoke --subject monitoring
-
-- name: Remove the expiry time of a deleted client certificate
-  when: (_monitoring_secure_dir ~ '/web.pem') is not exists
-  ansible.builtin.file:
-    path: "{{ _monitoring_client_rules }}"
-    state: absent
+  ansible.builtin.fail:
+    msg: >-
+      {{ _monitoring_secure_dir | realpath }}/web.pem is a client certificate of release 0.2.0, which can read job logs. Delete that file
+      and rules/secure-{{ _monitoring_name }}.yml, run this playbook again, and reload Prometheus with the new prometheus.yml. Then revoke
+      the previous token with: sparkd revoke --subject monitoring

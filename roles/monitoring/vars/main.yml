@@ -25,13 +25,6 @@ _monitoring_tokens: >-
        ansible_play_hosts | map('extract', hostvars, '__monitoring_revocations') | list)
      if cluster_option.cluster_secure else {} }}
 _monitoring_token_file: "{{ (_monitoring_secure_dir ~ '/token') | realpath }}"
-_monitoring_client_rules: "{{ monitoring_dir }}/rules/secure-{{ _monitoring_name }}.yml"
-_monitoring_client_rule:
-  record: spark_monitoring_certificate_expiry_seconds
-  expr: >-
-    vector({{ ((__monitoring_expiry.content | b64decode | from_json).certificates
-               | selectattr('path', 'eq', cluster_access_dir ~ '/web.pem') | first).not_after }})
-  labels: {cluster: "{{ cluster_name | string }}"}
 _monitoring_alertmanagers: >-
   {{ [{'targets': cluster_option.monitoring_alertmanagers}] if cluster_option.monitoring_alertmanagers else [] }}
 _monitoring_peers: "{{ groups | spark_ha.standalone.cluster_peers(hostvars) }}"

@@ -1,8 +1,7 @@
-"""Tests the short lease on a real ensemble, also together with masters of release 0.5.0. Run `pytest -s` to see the measurements."""
+"""Tests the short lease on a real ensemble. Run `pytest -s` to see the measurements."""
 
 import asyncio
 import contextlib
-import os
 import socket
 import subprocess
 import sys
@@ -18,8 +17,6 @@ from sparkd.util.clock import boot_s
 
 pytestmark = pytest.mark.lease
 
-ROOT = HELPERS.parents[2]
-OLD_RELEASE = "96581d25"
 #: These values exceed the recommended values, so that a busy machine does not make renewals late.
 SESSION_S = 20.0
 SHORT_S = 5.0
@@ -30,16 +27,6 @@ def servers(zookeeper_jars, tmp_path_factory):
     settings = {"maxSessionTimeout": f"{SESSION_S * 1000:.0f}"}
     with Ensemble(zookeeper_jars, tmp_path_factory.mktemp("short-lease"), settings=settings) as ensemble:
         yield ensemble
-
-
-@pytest.fixture(scope="module")
-def old_checkout(tmp_path_factory):
-    archive = subprocess.run(["git", "archive", OLD_RELEASE, "daemons"], cwd=ROOT, capture_output=True)
-    if archive.returncode:
-        pytest.skip("the clone lacks release 0.5.0: run git fetch --unshallow")
-    directory = tmp_path_factory.mktemp("old-release")
-    subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
-    return directory
 
 
 class EngineProcess:
@@ -74,17 +61,16 @@ class EngineProcess:
 
 
 @contextlib.asynccontextmanager
-async def running_engine(checkout, servers, directory):
-    """Run the engine of a checkout. Its port rejects connections, so only the lease delays a takeover."""
+async def running_engine(servers, directory, short_lease=True):
+    """Run an engine. Its port rejects connections, so only the lease delays a takeover."""
     engine = EngineProcess([Proxy(target) for target in servers.hosts])
     connect = ",".join([await proxy.open() for proxy in engine.proxies])
     with socket.socket() as closed_port:
         closed_port.bind(("127.0.0.1", 0))
         port = closed_port.getsockname()[1]
-        arguments = [connect, f"/{directory.name}", SESSION_S, directory / f"{port}.json", port, SHORT_S if checkout == ROOT else ""]
+        arguments = [connect, f"/{directory.name}", SESSION_S, directory / f"{port}.json", port, SHORT_S if short_lease else ""]
         command = map(str, [sys.executable, HELPERS / "coordination_child.py", *arguments])
-        environment = os.environ | {"PYTHONPATH": str(checkout / "daemons")}
-        process = await asyncio.create_subprocess_exec(*command, env=environment, stdout=subprocess.PIPE)
+        process = await asyncio.create_subprocess_exec(*command, stdout=subprocess.PIPE)
         reading = asyncio.create_task(engine.read(process.stdout))
         try:
             await engine.wait_for("leader")
@@ -94,14 +80,13 @@ async def running_engine(checkout, servers, directory):
             await asyncio.gather(process.wait(), reading, *(proxy.close() for proxy in engine.proxies))
 
 
-@pytest.mark.parametrize(("leader_release", "standby_release"), [("new", "old"), ("old", "new"), ("new", "new")])
-async def test_a_standby_waits_for_the_lease_of_a_partitioned_leader(servers, old_checkout, tmp_path, leader_release, standby_release):
-    checkouts = {"old": old_checkout, "new": ROOT}
+@pytest.mark.parametrize(("short_on_leader", "short_on_standby"), [(True, False), (False, True), (True, True)])
+async def test_a_standby_waits_for_the_lease_of_a_partitioned_leader(servers, tmp_path, short_on_leader, short_on_standby):
     async with (
-        running_engine(checkouts[leader_release], servers, tmp_path) as leader,
-        running_engine(checkouts[standby_release], servers, tmp_path) as standby,
+        running_engine(servers, tmp_path, short_on_leader) as leader,
+        running_engine(servers, tmp_path, short_on_standby) as standby,
     ):
-        if leader_release == "new":
+        if short_on_leader:
             await leader.wait_for_short_lease()
         partitioned_at = boot_s()
         for proxy in leader.proxies:
@@ -110,14 +95,14 @@ async def test_a_standby_waits_for_the_lease_of_a_partitioned_leader(servers, ol
         await leader.wait_for("suspended")
 
     takeover_s = standby.events["elected"] - partitioned_at
-    print(f"{leader_release} to {standby_release}: lease {leader.expiry() - partitioned_at:.2f} s, takeover {takeover_s:.2f} s")
+    print(f"lease {leader.expiry() - partitioned_at:.2f} s, takeover {takeover_s:.2f} s")
     assert leader.expiry() < standby.events["elected"]
-    if leader_release == "new":
+    if short_on_leader:
         assert takeover_s < lease.length(SESSION_S) - 1
 
 
 async def test_the_leader_leaves_a_silent_server_without_a_suspension(servers, tmp_path):
-    async with running_engine(ROOT, servers, tmp_path) as leader:
+    async with running_engine(servers, tmp_path) as leader:
         await leader.wait_for_short_lease()
         (in_use,) = [proxy for proxy in leader.proxies if proxy.tasks]
         in_use.flowing.clear()

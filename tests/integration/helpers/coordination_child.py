@@ -46,7 +46,7 @@ async def main(connect: str, directory: str, session_s: str, record: str, port: 
         session_timeout_s=float(session_s),
         latch_record=Path(record),
     )
-    if short_lease_s:  # This script also runs older releases, which lack the field.
+    if short_lease_s:
         settings = replace(settings, short_lease_s=float(short_lease_s))
     address = MasterAddress("127.0.0.1", int(port)) if port else MasterAddress("child", 7077)
     engine = ZookeeperEngine(settings)

@@ -22,15 +22,6 @@ def cluster_of(directory, line, **options):
     return UnsharedCluster(directory, masters=1, cores=1, recovery="none", environ=environ, **options)
 
 
-def variables_of_release(commit, directory):
-    """Return the environment variables with which a worker runs the daemons of an earlier release."""
-    archive = subprocess.run(["git", "archive", commit, "daemons"], cwd=HELPERS.parents[2], capture_output=True)
-    if archive.returncode:
-        pytest.skip(f"the clone lacks the commit {commit}: run git fetch --unshallow")
-    subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
-    return {"PYTHONPATH": str(directory / "daemons")}
-
-
 def submit_to_first_worker(cluster, files, *arguments):
     """Run a project whose driver starts on worker-1. The workers with their own variables are stopped until then."""
     for name in cluster.variables:
@@ -43,27 +34,17 @@ def submit_to_first_worker(cluster, files, *arguments):
         return job.result()
 
 
-@pytest.mark.parametrize(
-    ("line", "executors"),
-    [
-        ("4.3", "current"),
-        pytest.param("3.5", "current", marks=pytest.mark.gate),
-        pytest.param("4.3", "0.6.0", marks=pytest.mark.gate),
-        pytest.param("3.5", "0.6.0", marks=pytest.mark.slow),
-    ],
-)
-def test_reads_work_and_writes_deliver_all_rows_or_fail(tmp_path, line, executors):
-    # The executors of 0.6.0 lack the classes with which the driver commits.
-    variables = {"worker-2": variables_of_release("a0cfde24", tmp_path)} if executors == "0.6.0" else {}
+@pytest.mark.parametrize("line", ["4.3", pytest.param("3.5", marks=pytest.mark.gate)])
+def test_reads_work_and_writes_deliver_all_rows_or_fail(tmp_path, line):
     files = {"main.py": (HELPERS / "local_paths_job.py").read_text(), "module.py": "NAME = 'a '", "stdout": "project file"}
     files |= {"my data/sales.csv": "city\n" + "Oslo\n" * 200, "early.txt": "early", "late.txt": "uploaded", "my data/late.txt": "added"}
     files |= {f"days/day={day}/a": str(day) for day in range(40)}
-    with cluster_of(tmp_path, line, workers=2, variables=variables) as cluster:
+    with cluster_of(tmp_path, line, workers=2) as cluster:
         for disk in (cluster.shared, *cluster.disks.values()):
             (disk / "leftover/_temporary/0/task_1").mkdir(parents=True)
             (disk / "leftover/_temporary/0/task_1/part-of-a-crashed-write").write_text("row\n")
             os.utime(disk / "leftover/_temporary/0", (1e9, 1e9))
-        done = submit_to_first_worker(cluster, files, "--", cluster.shared, cluster.private)
+        done = submit(cluster, files, "--", cluster.shared, cluster.private)
         (driver,) = cluster.client().drivers()
         command = [sys.executable, "-m", "sparkd.cli", "status", "--masters", "{}:{}".format(*cluster.rest[0]), driver["id"]]
         status = subprocess.run(command, capture_output=True, text=True, check=True).stdout
@@ -94,14 +75,13 @@ def test_reads_work_and_writes_deliver_all_rows_or_fail(tmp_path, line, executor
 
 
 @pytest.mark.gate
-def test_an_older_worker_and_a_worker_without_the_check_run_the_executors_of_a_new_driver(tmp_path):
+def test_workers_without_the_check_run_the_executors_of_a_driver_with_the_check(tmp_path):
     # A barrier stage runs its tasks at the same time, so each executor runs one.
     rows = "pyspark.SparkContext().range(100, numSlices=2).barrier().mapPartitions(iter)"
     program = f"import pyspark, sys\nrows = {rows}\nfor path in sys.argv[1:]: rows.saveAsTextFile(path + '/out')"
     unchecked = {"SPARK_WORKER_OPTS": "-Dspark.sparkd.checkLocalWrites=false"}
-    variables = {"worker-2": unchecked, "worker-3": variables_of_release("c0fee45f", tmp_path)}
+    variables = {"worker-2": unchecked, "worker-3": unchecked}
     with cluster_of(tmp_path, "4.3", workers=3, variables=variables) as cluster:
-        assert cluster.client().call("GET", "/uploads")["without_fetch"] == ["127.0.0.1"]
         waiting = ("--total-executor-cores", "2", "--conf", "spark.scheduler.minRegisteredResourcesRatio=1")
         submit_to_first_worker(cluster, {"main.py": program}, *waiting, "--", cluster.shared, cluster.private)
     disks = (cluster.shared, *cluster.disks.values())

@@ -192,7 +192,6 @@ def test_a_dead_leader_raises_an_alert(tmp_path: Path) -> None:
 def test_prometheus_scrapes_a_secure_cluster_with_its_credentials(tmp_path: Path) -> None:
     ca = Authority(tmp_path)
     access = write_access(tmp_path / "access", ca)
-    (tmp_path / "expiry.json").write_text(json.dumps({"certificates": [{"path": f"{access}/web.pem", "not_after": 1861920000}]}))
     target = tmp_path / "prometheus"
     for name in ("rest.key", "cluster.secret"):
         (tmp_path / name).write_text(f"{name[0] * 42}A\n")
@@ -219,14 +218,14 @@ def test_prometheus_scrapes_a_secure_cluster_with_its_credentials(tmp_path: Path
         }
         (tmp_path / "hosts.json").write_text(json.dumps({group: {"hosts": {"a": {}}} for group in ("spark_masters", "spark_workers")}))
 
-        def configure(name: str, secure: bool) -> str:
+        def configure(name: str, secure: bool, succeeds: bool = True) -> str:
             given = json.dumps({**variables, "cluster_name": name, "cluster_secure": secure})
             options = ["-i", str(tmp_path / "hosts.json"), "-e", given, "--diff", "-v"]
             command = [sys.executable, "-m", "ansible", "playbook", "playbooks/monitoring.yml", *options]
             done = subprocess.run(
                 command, cwd=ROOT, env=os.environ | QUICK_MODULES, capture_output=True, text=True, timeout=300, check=False
             )
-            assert done.returncode == 0, done.stdout + done.stderr
+            assert (done.returncode == 0) == succeeds, done.stdout + done.stderr
             return done.stdout
 
         output = configure("one", True)
@@ -242,10 +241,11 @@ def test_prometheus_scrapes_a_secure_cluster_with_its_credentials(tmp_path: Path
                 urllib.request.urlopen(
                     urllib.request.Request(f"https://127.0.0.1:{port}{path}", headers=headers), context=client_context(ca.file)
                 )
-        # The client certificate of release 0.2.0 is renewed, and a valid token is kept.
+        # The client certificate of release 0.2.0 is rejected, and a valid token is kept.
         (target / "secure-one/web.pem").touch()
-        assert "PRIVATE KEY" not in configure("one", True)
-        assert "PRIVATE KEY" in (target / "secure-one/web.pem").read_text() and files["token"].read_text().strip() == tokens["token"]
+        assert "which can read job logs" in " ".join(configure("one", True, succeeds=False).split())
+        assert files["token"].read_text().strip() == tokens["token"]
+        (target / "secure-one/web.pem").unlink()
         # The second cluster shares the directory, and must keep the first cluster's jobs.
         configure("two", False)
         (target / "targets/two.json").unlink()
@@ -256,9 +256,6 @@ def test_prometheus_scrapes_a_secure_cluster_with_its_credentials(tmp_path: Path
         with watching(target) as prometheus:
             until(lambda: prometheus.up() == 2, why="Prometheus does not scrape both daemons")
             assert {one["labels"]["job"] for one in prometheus.ask("targets")["activeTargets"]} == {"spark-master", "spark-worker"}
-            until(
-                lambda: prometheus.ask("query", query='spark_monitoring_certificate_expiry_seconds{cluster="one"} == 1861920000')["result"]
-            )
         configure("one", False)
     assert not list(target.rglob("secure-*")) and "https" not in (target / "prometheus.yml").read_text()
 

@@ -149,25 +149,11 @@ def test_a_host_is_unconfined_if_the_machine_has_apparmor(apparmor: bool) -> Non
     assert ("--security-opt apparmor=unconfined" in " ".join(arguments)) == apparmor
 
 
-@pytest.mark.parametrize(
-    ("writable", "limits", "recreated"),
-    [(None, False, True), (False, False, False), (False, True, True), (True, False, False), (True, True, False)],
-    ids=["missing", "older", "older-with-limits", "current", "current-with-limits"],
-)
-def test_a_new_host_gets_writable_cgroups_and_an_older_host_is_kept_if_possible(writable, limits, recreated):
-    info = json.dumps({"host": {"cgroupVersion": "v1", "security": {"apparmorEnabled": False}}})
-    module = SimpleNamespace(params=defaultdict(str, lab="lab", limits=limits), check_mode=False)
-    arguments = lab_host.definition(module, lab.Podman(lambda _: (0, info, "")), writable_cgroups=writable)
-    existing = [] if writable is None else [container(spec=lab.fingerprint(arguments, ""))]
-    started = []
-
-    def podman(argv):
-        if argv[1] == "run":
-            started.append(argv)
-        return 0, json.dumps(existing) if "inspect" in argv else info, ""
-
-    lab_host.ensure(module, lab.Podman(podman))
-    assert ["--entrypoint" in argv for argv in started] == ([True] if recreated else [])
+@pytest.mark.parametrize(("version", "remounts"), [("v1", True), ("v2", False)])
+def test_a_host_remounts_its_cgroups_only_with_version_1(version, remounts):
+    info = json.dumps({"host": {"cgroupVersion": version, "security": {"apparmorEnabled": False}}})
+    arguments = lab_host.definition(SimpleNamespace(params=defaultdict(str)), lab.Podman(lambda _: (0, info, "")))
+    assert ("--entrypoint" in arguments) == remounts
 
 
 def test_a_failing_sandbox_is_reported_with_its_journal() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -61,20 +60,18 @@ def test_limits_require_sparkd_on_all_masters_and_workers():
 
 
 @pytest.mark.parametrize(
-    ("host", "found", "stops_all", "expected"),
+    ("host", "found", "expected"),
     [
-        ("spark84", {}, False, ""),
-        ("spark84", {"controllers": ["cpu"]}, False, "missing or read-only: memory."),
-        ("spark82", {"controllers": []}, False, ""),
-        ("spark82", {"outdated": ["spark-master.service"]}, False, "spark-master.service must be upgraded first"),
-        ("spark82", {"outdated": ["spark-master.service"]}, True, ""),
-        ("spark84", {"untrusted": {"sparkd_install_root": "/opt"}}, False, "other than root can change /opt"),
+        ("spark84", {}, ""),
+        ("spark84", {"controllers": ["cpu"]}, "missing or read-only: memory."),
+        ("spark82", {"controllers": []}, ""),
+        ("spark84", {"untrusted": {"sparkd_install_root": "/opt"}}, "other than root can change /opt"),
     ],
 )
-def test_hosts_that_cannot_enforce_limits_are_rejected(host, found, stops_all, expected):
+def test_hosts_that_cannot_enforce_limits_are_rejected(host, found, expected):
     needs = {host: {"launcher": rules.request(inventory(everyone=LIMITED), host)}}
     facts = {"launcher": {"controllers": ["cpu", "memory"], "untrusted": {}, **found}}
-    problems = [problem.problem for problem in rules.evaluate(needs, {host: {"facts": facts}}, stops_all)]
+    problems = [problem.problem for problem in rules.evaluate(needs, {host: {"facts": facts}})]
     assert [expected in problem for problem in problems] == ([True] if expected else [])
 
 
@@ -88,18 +85,10 @@ def test_hosts_that_cannot_enforce_limits_are_rejected(host, found, stops_all, e
 )
 def test_the_probe_finds_the_controllers_that_systemd_can_use(tmp_path, files, expected):
     write(tmp_path, files)
-    assert launcher_probe.probe({"limits": True, "install_root": str(tmp_path), "code": {}}, [], tmp_path)["controllers"] == expected
-
-
-def test_the_probe_finds_daemons_that_were_started_with_a_release_without_the_launcher(tmp_path):
-    write(tmp_path, {"sparkd-1/.artifact.sha256": "old", "sparkd-2/.artifact.sha256": "new", f"sparkd-2/{launcher.SCRIPT}": ""})
-    write(tmp_path, {"proc/1/cgroup": ""})
-    write(tmp_path, {f"run/{text}/started-with": hashlib.sha256(text.encode()).hexdigest() for text in ("old", "new")})
-    found = launcher_probe.probe({"limits": True, "install_root": str(tmp_path), "code": {}}, ["old.service", "new.service"], tmp_path)
-    assert found["outdated"] == ["old.service"]
+    assert launcher_probe.probe({"limits": True, "code": {}}, tmp_path)["controllers"] == expected
 
 
 def test_the_probe_finds_code_that_other_accounts_can_change(tmp_path):
     tmp_path.chmod(0o777)
-    found = launcher_probe.probe({"limits": False, "code": {"good": "/bin/sh", "bad": str(tmp_path / "python")}}, [], tmp_path)
+    found = launcher_probe.probe({"limits": False, "code": {"good": "/bin/sh", "bad": str(tmp_path / "python")}}, tmp_path)
     assert found["untrusted"] == {"bad": str(tmp_path)}

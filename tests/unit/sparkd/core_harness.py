@@ -211,7 +211,7 @@ class CoreHarness:
 
     def add_worker(self, worker_id: str = "w1", cores: int = 4, memory_mb: int = 4096, connect: bool = True, **more: Any) -> SimWorker:
         port = more.pop("port", 7000 + len(self.workers))
-        info = WorkerInfo(worker_id, "host", port, cores, memory_mb, **({"finds_living": True} | more))
+        info = WorkerInfo(worker_id, "host", port, cores, memory_mb, **more)
         worker = self.workers[worker_id] = SimWorker(info)
         if connect:
             self.connect(worker)

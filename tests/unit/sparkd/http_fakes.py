@@ -21,7 +21,7 @@ from sparkd.core.effects import Answer
 from sparkd.core.events import ClearCompleted, KillAllDrivers, KillDriver, ProcessChanged, Revoke, SubmitDriver, UnregisterApplication
 from sparkd.core.states import MasterStatus
 from sparkd.core.values import DriverDescription, Epoch, Now, Policy, ProcessRef, ProcessReport, WorkerInfo
-from sparkd.http.interfaces import JobDefaults, LogSlice, NotAlive, NotDurable
+from sparkd.http.interfaces import LogSlice, NotAlive, NotDurable
 from sparkd.http.server import RunningServers, start_master, start_worker
 from sparkd.master.schedules import Schedules
 from sparkd.settings import MasterSettings, RestSettings, WebSettings, WorkerSettings
@@ -102,7 +102,7 @@ class FakeMaster:
         return self.numbers
 
     def job_defaults(self):
-        return JobDefaults()
+        return None
 
     def key_expiry_s(self, key_id):
         return float("inf")

@@ -78,6 +78,7 @@ class Laptop:
     def __init__(self, top, url, monkeypatch, capsys):
         self.top, self.url, self._monkeypatch, self._capsys = top, url, monkeypatch, capsys
         self.cluster = {"pythons": {f"{MINOR} x86_64 2.36": "a"}, "python_versions": [PATCH], "spark_versions": ["4.3"]}
+        self.cluster["installed"] = {"pythons": [], "sparks": []}
         self.root = top / "my project"
         self.root.mkdir()
         monkeypatch.chdir(self.root)

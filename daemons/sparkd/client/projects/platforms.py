@@ -38,7 +38,7 @@ def target(pythons: Mapping[str, str]) -> tuple[str, str]:
 
 @dataclass(frozen=True)
 class Platform:
-    """A job's Python, uv's name for the workers' platform, and the job's Spark versions. Older daemons report no patch version."""
+    """A job's Python, uv's name for the workers' platform, and the job's Spark versions."""
 
     python: str
     name: str

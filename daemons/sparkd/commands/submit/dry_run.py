@@ -63,7 +63,7 @@ def show(kind: str, submitted: Mapping[str, str], sources: Mapping[str, str], cl
         report("sparkd submit: Nothing was uploaded or submitted. A plain command does not read Spark properties.")
         return
     if cluster.properties is None:
-        report(f"sparkd submit: The job does not inherit the cluster's defaults, because {cluster.reason}.")
+        report("sparkd submit: The job does not inherit the cluster's defaults, because the leader has no portable-defaults.conf.")
     report(
         "sparkd submit: Nothing was uploaded or submitted. The worker can add more properties, such as secrets, paths and classes. On a "
         "secure cluster, it replaces spark.authenticate*, spark.network.crypto.*, spark.ssl.ui.* and the ports. The program can add and "
@@ -79,7 +79,7 @@ def check_size(client: Client, description: Mapping[str, object]) -> None:
         if error.status in (400, 409):
             report(f"sparkd submit: warning: The leader would reject the job: {error}")
         else:
-            report("sparkd submit: The job's queue and size were not checked: the leader runs an older sparkd, or you may not submit jobs.")
+            report(f"sparkd submit: The job's queue and size were not checked: {error}")
         return
     if response.get("warning"):
         report(f"sparkd submit: warning: {response['warning']}")

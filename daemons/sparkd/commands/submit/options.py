@@ -85,7 +85,7 @@ class SubmitOptions:
     supervise: bool
     env: Sequence[str]
     env_file: Sequence[str]
-    #: The fields of job_options.TYPES that the user has set. The others are omitted, because an older master rejects these fields.
+    #: The fields of job_options.TYPES that the user has set.
     job_fields: Mapping[str, Any]
 
     # The schedule. None means that the option is absent, so that an empty shell variable cannot start the job now.

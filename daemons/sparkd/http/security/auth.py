@@ -42,7 +42,7 @@ KNOWN_TOKENS = 64
 KNOWN_ADDRESSES = 1024
 #: Maximum characters of a subject or a token id that can be revoked.
 NAME_LIMIT = 256
-#: The `scope` claim that restricts a viewer to the metrics. It is not a role, because release 0.2.0 treats unknown roles as operator.
+#: The `scope` claim that restricts a viewer to the metrics.
 METRICS_SCOPE = "metrics"
 
 

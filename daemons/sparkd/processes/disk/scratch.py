@@ -30,7 +30,7 @@ OVER = "over"
 SECRET = "shuffle-secret"  # noqa: S105 A link to the application's file in the shuffle service's directory.
 RELEASED = "released-"  # The prefix of the records of released_shuffles.py.
 PREFIX = "executor-"
-DRIVER_PREFIX = f"{PREFIX}driver-"  # After a rollback, earlier releases delete only names that start with PREFIX.
+DRIVER_PREFIX = f"{PREFIX}driver-"
 GONE = ".gone"  # Suffix of directories that are being removed.
 
 

@@ -56,7 +56,7 @@ def plan(known: Sequence[Mapping[str, str]], requested: str, substitute: str = "
 def obstacles(reports: Mapping[str, Mapping[str, Any] | None], version: int, stage: Stage) -> list[str]:
     """Return the reasons why the connected daemons have not all reached a stage for the secret with this version.
 
-    `reports` has the rotation report of each master that responded, by endpoint. The report is None for a release without rotations.
+    `reports` has the rotation report of each master that responded, by endpoint. The report is None if the response was an error.
     """
     current = [report for report in reports.values() if report is not None]
     leader = next((report for report in current if report["leads"]), None)
@@ -65,7 +65,7 @@ def obstacles(reports: Mapping[str, Mapping[str, Any] | None], version: int, sta
     if leader is None:
         return reasons or ["no master is the leader"]
     responding = {report["url"] for report in current}
-    if len(current) == len(reports):  # An older master is in the election without a report, and is already listed.
+    if len(current) == len(reports):  # A master without a report may be in the election, and is already listed.
         reasons += [f"the master {url} is in the election, but did not respond" for url in leader["masters"] if url not in responding]
     # The masters enforce the retirement, so the last stage needs no confirmation from the workers.
     if stage is not Stage.COMPLETE and leader["version"] == version:

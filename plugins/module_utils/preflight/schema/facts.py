@@ -146,12 +146,11 @@ class AccountFacts(TypedDict):
 
 
 class LauncherFacts(TypedDict):
-    """The launcher's prerequisites. `controllers` and `outdated` are measured only with spark_job_limits."""
+    """The launcher's prerequisites. `controllers` is measured only with spark_job_limits."""
 
     installed: bool
     untrusted: dict[str, str]
     controllers: NotRequired[list[str]]
-    outdated: NotRequired[list[str]]
 
 
 class LayoutFacts(TypedDict, total=False):

@@ -76,7 +76,6 @@ class LauncherRequest(TypedDict):
 
     limits: bool
     users: bool
-    install_root: str
     code: dict[str, str]
 
 

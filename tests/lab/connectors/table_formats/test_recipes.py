@@ -9,7 +9,7 @@ import subprocess
 import data_servers
 import pytest
 from data_servers import block, spark_home
-from labs import GATEWAY, ROOT, run, until
+from labs import GATEWAY, run, until
 
 from ..data_services import HERE, WORKERS
 
@@ -85,20 +85,6 @@ def test_an_export_with_private_keys_survives_a_leader_kill_and_a_power_cut(lab,
     assert [text for text in (*servers.s3.keys["ada"], *servers.s3.keys["cluster"], servers.password) if text in events] == []
     jobs = f"/history-server/api/v1/applications/{application}/jobs"
     until(lambda: "SUCCEEDED" in get_from_leader(lab, laptop, jobs), "the history server to list the jobs")
-
-
-def test_both_table_formats_work_with_a_bundle_of_release_0_3_0(lab, laptop, tmp_path):
-    (old := tmp_path / "0.3.0").mkdir()
-    run("sh", "-c", f"git archive c0fee45f | tar -x -C {old}")
-    (old / ".venv").symlink_to(ROOT / ".venv")
-    # That release enables security only through an explicit variable.
-    variables = {"client_name": "ada", "client_dir": f"{lab.bundles}/old", "cluster_secure": True}
-    lab.play("playbooks/client.yml", "-e", json.dumps(variables), checkout=old)
-    assert not (lab.bundles / "old/connectors.sh").exists()
-    options = ["--conf", "spark.sql.extensions=com.example.Own", "--conf", "spark.databricks.delta.snapshotPartitions=1"]
-    found = json.loads(laptop.submit(*SMALL, "--follow", *options, "--py", "tables.py", bundle="old"))
-    assert found["iceberg"] == found["delta"] == sorted([1, *range(0, 1000, 2)])
-    assert [name.split(".")[1] for name in found["extensions"]] == ["example", "delta", "apache"]
 
 
 def test_tables_on_the_hosts_own_disks_fail_unless_they_are_exported(lab, laptop):

@@ -112,9 +112,8 @@ def test_a_worker_restart_that_ends_a_long_poll_is_not_reported(monkeypatch: pyt
     assert not warnings
 
 
-@pytest.mark.parametrize(("max_wait_s", "expected"), [(10, [1, 1, 1, 2, 4, 8, 10, 10]), (0, [])], ids=["long polling", "older leader"])
-def test_a_quiet_log_is_polled_less_and_less_often(monkeypatch: pytest.MonkeyPatch, max_wait_s: int, expected: list[int]) -> None:
-    script, waits, pauses = [*[replace(RUNNING, max_wait_s=max_wait_s)] * 8, FAILED], [], []
+def test_a_quiet_log_is_polled_less_and_less_often(monkeypatch: pytest.MonkeyPatch) -> None:
+    script, waits, pauses = [*[replace(RUNNING, max_wait_s=10)] * 8, FAILED], [], []
 
     def read(*arguments: Any) -> Chunk:
         waits.extend(wait.seconds for wait in arguments[5:])
@@ -122,5 +121,5 @@ def test_a_quiet_log_is_polled_less_and_less_often(monkeypatch: pytest.MonkeyPat
 
     monkeypatch.setattr(logs, "read", read)
     reader = Reader(Client(()), Process("driver-1", 1), lambda *_: None, lambda _: None, ["stdout"])
-    reader.follow(sleep=pauses.append, clock=lambda: 0.0)  # Every response arrives at once, as with a worker of an earlier release.
-    assert (waits, pauses) == (expected, [0.25, 0.5, *[1.0] * 6])
+    reader.follow(sleep=pauses.append, clock=lambda: 0.0)  # Every response arrives at once, as when too many requests are waiting.
+    assert (waits, pauses) == ([1, 1, 1, 2, 4, 8, 10, 10], [0.25, 0.5, *[1.0] * 6])

@@ -40,7 +40,7 @@ def test_drain_records_the_request_and_lists_processes(tmp_path: Path, capsys: C
         masters[0].handle(report(driver_id, "RUNNING", 1))
         base = ["drain", "--masters", masters.text, "--work-dir", str(tmp_path)]
         steps = [(["--look"], "", 0), ([], "out", 1), (["--look"], "out", 0), (["--end"], "end", 1), (["--undo"], "", 0)]
-        for flags, wish, code in steps:  # The worker never applies the request, like a worker of an older release.
+        for flags, wish, code in steps:  # The worker never applies the request.
             assert cli.run([*base, *flags]) == code
             assert drain_file.read_mode(layout) == wish
         output = capsys.readouterr()

@@ -23,8 +23,6 @@ from sparkd.commands.progress import Progress
 from sparkd.core.events import RegisterApplication, SubmitDriver, Tick, WorkerDisconnected, WorkerRegistered
 from sparkd.core.values import ApplicationDescription, Now, ResourceProfile
 from sparkd.http import log_relay
-from sparkd.http.progress import ProgressSource
-from sparkd.http.responses import BadBody
 from sparkd.http.server import start_worker
 
 #: A long poll of this length fails its test, unless an event ends it.
@@ -150,13 +148,8 @@ def test_following_explains_an_unknown_driver_once() -> None:
     assert lines == ["d UNKNOWN", "sparkd submit: Driver d is UNKNOWN: attempt 1 was assigned to w. The worker is not responding."]
 
 
-@pytest.mark.parametrize("case", ["default", "off", "older leader"])
-def test_follow_and_status_show_the_link(harness: Harness, capsys: Captured, monkeypatch: pytest.MonkeyPatch, case: str) -> None:
-    def unknown_route(*_: object) -> None:
-        raise BadBody(404, "Unknown endpoint or method.")
-
-    if case == "older leader":
-        monkeypatch.setattr(ProgressSource, "describe", unknown_route)
+@pytest.mark.parametrize("case", ["default", "off"])
+def test_follow_and_status_show_the_link(harness: Harness, capsys: Captured, case: str) -> None:
     options = ["--no-progress"] if case == "off" else []
     assert cli.run(["submit", "--request-id=job", "--", "true"]) == 0
     driver_id = capsys.readouterr().out.strip()

@@ -324,9 +324,8 @@ def test_a_submission_that_may_be_stored_is_not_cancelled(harness: Harness, monk
     ("filters", "expected"),
     [("--user ada", [1, 3, 0]), ("--user ada --state submitted", [1]), ("--queue etl", [1, 2]), ("--user ad", [])],
 )
-def test_list_and_kill_select_by_user_state_and_queue(harness: Harness, capsys: Captured, monkeypatch, filters: str, expected) -> None:
-    master, listing = harness.masters[0], rest.Client._listing
-    monkeypatch.setattr(rest.Client, "_listing", lambda self, name, _: listing(self, name, ""))  # An older master ignores the state.
+def test_list_and_kill_select_by_user_state_and_queue(harness: Harness, capsys: Captured, filters: str, expected) -> None:
+    master = harness.masters[0]
     jobs = [{"submitted_by": submitter("", "ada", "host")}, {"owner": "ada", "queue": "etl"}, {"owner": "bob", "queue": "etl"}]
     ids = [master.handle(SubmitDriver(0, replace(COMMAND, cores=WORKER.cores, **job))).id for job in jobs]
     master.handle(RegisterApplication(0, ApplicationDescription("app", user="ada", address="127.0.0.1:2")))

@@ -45,12 +45,10 @@ def private(path: Path, content: bytes) -> Path:
 def test_spark_authentication_has_sparks_defaults(properties: dict[str, str], expected: SparkAuth | None) -> None:
     for settings in (load_master(LOCAL, opts(**properties)), load_worker([URL], opts(**properties))):
         assert settings.spark_auth == expected
-        assert settings.require_encryption == (expected is not None)
 
 
-def test_require_encryption_overrides_its_default() -> None:
-    assert load_master(LOCAL, opts(sparkd__requireEncryption="true")).require_encryption
-    assert not load_worker([URL], opts(**GCM, sparkd__requireEncryption="false")).require_encryption
+def test_require_encryption_is_accepted_without_effect() -> None:
+    assert load_worker([URL], opts(**GCM, sparkd__requireEncryption="false")).spark_auth == load_worker([URL], opts(**GCM)).spark_auth
 
 
 @pytest.mark.parametrize(

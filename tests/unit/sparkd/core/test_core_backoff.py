@@ -212,7 +212,7 @@ def test_an_unhealthy_worker_gets_no_work_until_it_recovers() -> None:
     harness = workers(1)
     worker = harness.workers["w1"]
     info, why = worker.info, "Java is gone: /opt/java/bin/java is not there"
-    worker.info = type(info)("w1", info.host, info.port, info.cores, info.memory_mb, ailment=why, finds_living=True)
+    worker.info = type(info)("w1", info.host, info.port, info.cores, info.memory_mb, ailment=why)
     harness.connect(worker)
     app_id, driver_id = harness.register_app(), harness.submit()
     assert not app(harness, app_id).executors and harness.driver(driver_id).state == "SUBMITTED"
@@ -229,7 +229,7 @@ def test_failures_on_an_unhealthy_worker_do_not_count_against_the_application() 
     harness.sync()
     worker = harness.workers["w1"]
     info = worker.info
-    worker.info = type(info)("w1", info.host, info.port, info.cores, info.memory_mb, ailment="disk full", finds_living=True)
+    worker.info = type(info)("w1", info.host, info.port, info.cores, info.memory_mb, ailment="disk full")
     harness.connect(worker)
     harness.exit(worker, ProcessRef("executor", app_id, 0), 1)
     harness.sync()

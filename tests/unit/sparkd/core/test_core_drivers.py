@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from dataclasses import replace
 
 import pytest
 from core_harness import CoreHarness, a_driver
@@ -203,26 +202,6 @@ def test_a_confirmed_attempt_that_its_worker_forgot_is_not_started_again() -> No
     assert made.driver(driver_id).state == "ERROR" and "no longer reports attempt 1" in made.driver(driver_id).message
     assert "records are lost" in made.driver(driver_id).message
     assert not [effect for effect in made.last.effects if isinstance(effect, LaunchDriver)]
-
-
-@pytest.mark.parametrize("supervise", [True, False])
-@pytest.mark.parametrize("lives", [True, False])
-def test_a_driver_unreported_by_a_first_release_worker_is_unknown_until_the_upgrade(supervise: bool, lives: bool) -> None:
-    made, driver_id = started(supervise)
-    worker = made.workers["w1"]
-    worker.info = replace(worker.info, finds_living=False)
-    running = dict(worker.running)
-    worker.running.clear()
-    worker.journal.clear()
-    made.connect(worker)
-    assert (made.driver(driver_id).state, made.driver(driver_id).attempt) == ("UNKNOWN", 1)
-    made.disconnect(worker)
-    worker.info = replace(worker.info, finds_living=True)
-    worker.running = running if lives else {}
-    accepted = next(effect for effect in made.connect(worker).effects if isinstance(effect, AcceptWorker))
-    assert accepted.drop == ()
-    assert made.driver(driver_id).state == ("RUNNING" if lives or supervise else "ERROR")
-    assert made.driver(driver_id).attempt == (1 if lives or not supervise else 2)
 
 
 @pytest.mark.parametrize("supervise", [True, False])

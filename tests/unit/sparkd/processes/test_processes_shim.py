@@ -336,7 +336,7 @@ def test_preforked_shim_exits_with_its_worker() -> None:
     asyncio.run(until(lambda: not is_running(pid)))
 
 
-async def test_earlier_release_can_start_and_find_current_shims(tmp_path: Path) -> None:
+async def test_the_previous_release_can_start_and_find_current_shims(tmp_path: Path) -> None:
     """After an in-place upgrade, an old worker still runs keeper.py and searches command lines for that name."""
     run = Run(tmp_path / "1-1")
     await run.start(shell(tmp_path, "sleep 1000"))

@@ -38,7 +38,7 @@ def status_of(send):
 
 
 def restore(world, saved, outdated):
-    """Replace the store as `sparkd records import` and the masters' own restore do, in this release and in 0.6.0."""
+    """Replace the store as `sparkd records import` and the masters' own restore do."""
     world.stop()
     world.ensemble.records = bootstrap.adjust_stale_records(saved.raws.items(), saved.made_ms, "restored") if outdated else saved.raws
     world.start()
@@ -109,7 +109,7 @@ def expire_uploads(directory):
 
 @pytest.mark.parametrize("hard_links", [True, False])
 @pytest.mark.parametrize("paused", [False, True])
-def test_files_and_records_outlast_three_days_of_an_older_leader(world, monkeypatch, hard_links, paused):
+def test_files_and_records_outlast_the_expiry_of_the_uploads(world, monkeypatch, hard_links, paused):
     def no_link(*_):
         raise OSError(errno.EPERM, "no hard links")
 
@@ -137,7 +137,7 @@ def download(world):
         incoming.close()
 
 
-def test_a_standby_keeps_its_pins_through_the_refresh_of_an_older_leader(world):
+def test_a_standby_keeps_its_pins_through_a_refresh_that_omits_them(world):
     standby = world.start("m1")
     deploy_file(world)
     until(lambda: names_of_file(world, "m1") == [store.PINS, "uploads"])

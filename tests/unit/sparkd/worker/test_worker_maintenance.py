@@ -72,7 +72,7 @@ def test_unreadable_maintenance_file_keeps_the_worker_drained(tmp_path: Path) ->
 def drained(harness: CoreHarness, worker_id: str, out: bool = True) -> None:
     worker = harness.workers[worker_id]
     was = worker.info
-    worker.info = WorkerInfo(was.id, was.host, was.port, was.cores, was.memory_mb, decommissioned=out, drained=out, finds_living=True)
+    worker.info = WorkerInfo(was.id, was.host, was.port, was.cores, was.memory_mb, decommissioned=out, drained=out)
     harness.connect(worker)
 
 
