@@ -155,7 +155,7 @@ def _confirm(cluster: ClusterState, application: Application, now: Now) -> None:
     if application.state is ApplicationState.UNKNOWN:
         kept = ApplicationEvent.CONFIRMED_RUNNING if application.executors else ApplicationEvent.CONFIRMED
         cluster.move_application(application, kept, now)
-        _update_claim(cluster, application)  # An older leader records no claim.
+        _update_claim(cluster, application)  # Stored by 0.3.0 or earlier: an application without a claim.
     if was_silent:
         sync_demands(cluster, application)
 
@@ -303,7 +303,7 @@ def report(cluster: ClusterState, worker: Worker, process: ProcessReport, now: N
             return False
         executor = stale_restore.adopt_executor(cluster, worker, process, now)
         sync_demands(cluster, cluster.applications[executor.app_id])
-    if process.resources and not executor.resources:  # Records written by an earlier release have no resources.
+    if process.resources and not executor.resources:  # Stored by 0.1.0 or earlier: a record without resources.
         executor.resources = process.resources
         cluster.touch("executor", f"{executor.app_id}.{executor.id}")
     event = REPORTS[process.state]

@@ -3,6 +3,8 @@
 Decoding never evaluates input and accepts only the declared types. It ignores unknown fields, so that an older daemon can read data from
 a newer daemon. Encoding omits a field when both its value and its default are empty (None, "", no items).
 A field with the metadata {"stored": False} is never encoded.
+
+Stored by 0.7.0 or earlier: records without the fields that were added later. A missing field gets its default.
 """
 
 from __future__ import annotations

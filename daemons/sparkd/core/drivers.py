@@ -401,7 +401,7 @@ def _was_interrupted(cluster: ClusterState, driver: Driver, process: ProcessRepo
 def _report_current_attempt(
     cluster: ClusterState, driver: Driver, worker: Worker, process: ProcessReport, event: DriverEvent, now: Now
 ) -> None:
-    if process.resources and not driver.resources:  # Records written by an earlier release have no resources.
+    if process.resources and not driver.resources:  # Stored by 0.1.0 or earlier: a record without resources.
         driver.resources = process.resources
         cluster.touch("driver", driver.id)
     if event is DriverEvent.STARTED:

@@ -126,6 +126,7 @@ def admit(users: Mapping[str, User], owner: str, chosen: str) -> tuple[User, str
 
 def runs_as(owner: str) -> str:
     """Return the name of the user whose account and secret run the work of `owner`."""
+    # Stored by 0.2.0 or earlier: work without an owner. A cluster without separate users also stores none.
     return owner or SHARED_USER
 
 

@@ -2,6 +2,8 @@
 
 site.yml installs a history of each on the masters. The leader stores each retired key as a Revocation, which reaches the masters that
 missed the rotation.
+
+Stored by 0.7.0 or earlier: these records have no kind of their own, so their encoding as a Revocation must stay readable.
 """
 
 from __future__ import annotations

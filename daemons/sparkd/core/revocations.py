@@ -37,7 +37,10 @@ class Revocation:
 
 @dataclass(frozen=True, slots=True)
 class Credential:
-    """A token or a session with a valid signature. `issued_ms` is None if it has no issue time, like the tokens of release 0.2.0."""
+    """A token or a session with a valid signature.
+
+    Stored by 0.2.0 or earlier: tokens without an issue time, whose `issued_ms` is None.
+    """
 
     kind: str
     id: str

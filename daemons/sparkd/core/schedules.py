@@ -1,6 +1,6 @@
 """The stored form of a schedule, and the request ids of its runs. The package `schedules` has the rules. No I/O.
 
-A schedule is stored as a record of the kind "meta", in the store and in backups.
+Stored by 0.7.0 or earlier: a schedule is a record of the kind "meta", in the store and in backups.
 """
 
 from __future__ import annotations

@@ -17,7 +17,8 @@ from .entities import UNLIMITED
 
 VARIABLE = "SPARKD_SIZES"
 PROPERTY = f"spark.executorEnv.{VARIABLE}"
-#: This variable is set if a user has chosen the executor's cores. PROPERTY cannot express that, and its format is stored in records.
+#: This variable is set if a user has chosen the executor's cores.
+#: Stored by 0.7.0 or earlier: values of PROPERTY, whose format cannot express that choice.
 CHOSEN_CORES_VARIABLE = "SPARKD_CHOSEN_CORES"
 CHOSEN_CORES_PROPERTY = f"spark.executorEnv.{CHOSEN_CORES_VARIABLE}"
 EXECUTOR_CORES = "spark.executor.cores"

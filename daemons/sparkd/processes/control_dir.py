@@ -4,8 +4,8 @@ WORK.sparkd       The default. It lies next to the work directory WORK, so that 
 STATE/sparkd/ID   The fallback if WORK's parent is not writable. STATE is XDG_STATE_HOME or ~/.local/state. ID consists of WORK's name and a
                   digest of the machine id and the path.
 DIR/ID            Used if spark.sparkd.worker.stateDir is set to DIR.
-WORK/.sparkd      A symlink to the control directory. Earlier releases kept the directory itself here. Processes that such a release
-                  started still write their exit status through this path. That release also uses the link after a downgrade.
+WORK/.sparkd      A symlink to the control directory. Stored by 0.1.0 or earlier: the directory itself. Processes that such a release
+                  started still write their exit status through this path.
 
 An existing control directory is reused. It is moved only if it is inside WORK, or if spark.sparkd.worker.stateDir names another location.
 """

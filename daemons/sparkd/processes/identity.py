@@ -54,7 +54,7 @@ def is_copy(before: Origin, now: Origin, same_port: bool) -> bool:
 def own_state(layout: Layout, settings: WorkerSettings, now: Origin) -> State | None:
     """Return the stored state, or discard the state and return None if it is a copy. Raises OSError, WorkDirError."""
     stored = load_state(layout)
-    if stored is None or stored.origin is None:  # Earlier releases stored no origin.
+    if stored is None or stored.origin is None:  # Stored by 0.3.0 or earlier: a state without an origin.
         return stored
     # Without a configured port, a copy on the same machine finds the stored port in use by the original.
     rebooted = stored.origin.boot_id != now.boot_id

@@ -93,7 +93,10 @@ def record_staged(directory: Path, root: Path) -> None:
 
 
 def read_staged(directory: Path, name: str = "") -> tuple[Path, dict[str, list[int]]]:
-    """Return the working directory and its recorded files. Plain commands and the drivers of earlier releases have no record."""
+    """Return the working directory and its recorded files. Plain commands have no record.
+
+    Stored by 0.3.0 or earlier: the directories of all drivers, without a record.
+    """
     try:
         root, files = json.loads((directory / STAGED).read_bytes())
     except (FileNotFoundError, ValueError):

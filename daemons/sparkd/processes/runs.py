@@ -41,7 +41,7 @@ from .supervise import NEVER_STARTED, UNWRITABLE, Exit
 log = logging.getLogger(__name__)
 
 PRIVATE_DIRECTORY = launcher.PRIVATE_DIRECTORY
-NEVER = "never started"  # Do not change this text. `_code_of` matches it in exit.json files that earlier releases wrote.
+NEVER = "never started"  # Stored by 0.1.0 or earlier: this text in exit.json, which `_code_of` matches. Do not change it.
 DELETED = "the process's control files were deleted, so its exit status is unknown"
 #: Transient errors, after which a read is retried.
 SHORTAGE = frozenset((errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.EINTR))
@@ -418,7 +418,7 @@ def _as_exit(body: Json) -> Exit:
 
 
 def _code_of(error: str) -> str:
-    """Derive the error code from the error text, for exit files of earlier releases that have no error_code field."""
+    """Derive the error code from the error text. Stored by 0.1.0 or earlier: exit files without an error_code field."""
     return UNWRITABLE if error.startswith("cannot write") else NEVER_STARTED if error == NEVER else ""
 
 

@@ -57,7 +57,7 @@ if TYPE_CHECKING:
 Spec = dict[str, "Any"]  # The contents of spec.json, which runs.py writes.
 
 #: A marker on the command line of every shim process. Workers find running shims by searching /proc for it.
-#: Do not change it, because workers of earlier releases search for the same text.
+#: Stored by 0.7.0 or earlier: this text, on the command lines of shims that are still running. Do not change it.
 KNOWN_AS = "keeper.py"
 #: The error_code of a run that could not start because of a disk write error or an unavailable launcher. Another host may run it.
 UNWRITABLE = "unwritable"

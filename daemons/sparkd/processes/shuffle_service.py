@@ -106,7 +106,7 @@ class ShuffleService:
         """Return whether the service was started with other authentication settings. An unreadable file counts as unchanged."""
         try:
             return bool(json.loads((self._home / AUTH_FILE).read_text()) != self._auth)
-        except FileNotFoundError:  # The service was started by a release without authentication.
+        except FileNotFoundError:  # Stored by 0.2.0 or earlier: a running service without this file, and without authentication.
             return bool(self._auth)
         except (OSError, ValueError):
             return False

@@ -86,6 +86,6 @@ def decode(text: str) -> Backup:
         raise BackupError("the backup lacks the cluster name, the records or the secrets")
     found = {name: str(value[variable]) for name, variable in VARIABLES.items() if value.get(variable)}
     backup = Backup(cluster, records, {**{str(name): str(secret) for name, secret in secrets.items()}, **found})
-    if value.get("sha256") not in (None, _sum(backup)):  # Files of release 0.2.0 have a checksum only for their records.
+    if value.get("sha256") not in (None, _sum(backup)):  # Stored by 0.2.0 or earlier: a checksum only for the records.
         raise BackupError("the checksum does not match, so the file was modified. To accept the change, remove its field sha256")
     return backup

@@ -1,6 +1,7 @@
 """Read and write the deployment record on a host.
 
-Releases before 0.6.0 do not update the record. The file therefore also describes the installation, and is stale if that has changed.
+Stored by 0.5.0 or earlier: an installation without a record, or with the record of a later release. The file therefore also describes the
+installation, and is stale if that has changed.
 """
 
 from __future__ import annotations

@@ -123,7 +123,7 @@ def truncated_files(variables: Mapping[str, Any], name: str) -> list[str]:
 def inventory_hash(groups: Mapping[str, Sequence[str]]) -> str:
     """Return a hash of the inventory's group membership, which identifies the deployment in reports."""
     kept = {name: list(groups.get(name, ())) for name in KNOWN_GROUPS}
-    # Earlier releases had only four groups. Omit the others if empty, so that an unchanged inventory keeps the same hash.
+    # Stored by 0.6.0 or earlier: reports with a hash of only four groups. Omit the other groups if empty, so that the hash stays equal.
     kept = {name: hosts for name, hosts in kept.items() if hosts or name in KNOWN_GROUPS[:4]}
     return hashlib.sha256(json.dumps(kept, sort_keys=True).encode()).hexdigest()
 

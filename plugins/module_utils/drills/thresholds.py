@@ -14,7 +14,7 @@ PREFIX = "drill_"
 JUDGE_TIMES = f"{PREFIX}judge_times"
 #: The name prefix of thresholds that limit the median over several runs. For example, max_median_failover_s goes with max_failover_s.
 MEDIAN = "max_median_"
-#: Drills recorded by earlier releases lack these settings. The timeouts here are used instead, and equal the roles' defaults.
+#: Stored by 0.6.0 or earlier: drills without these settings. The timeouts here are used instead, and equal the roles' defaults.
 DEFAULT_SETTINGS = {"zookeeper_sync_s": 5.0, "fetch_timeout_s": 36.0, "failover_s": 0.0}
 #: sparkd raises a shorter silence timeout to this value (sparkd.rpc.server.MIN_SILENCE_S).
 MIN_SILENCE_S = 2.0

@@ -29,7 +29,7 @@ SPARK_UNITS = (*(unit for service in SPARK_SERVICES for unit in service.units), 
 ZOOKEEPER_UNIT = ZOOKEEPER.unit
 #: The directories of a secure cluster's masters (cluster_secure_state_dir and cluster_secure_secrets_dir).
 SECURE_MASTER_DIRECTORIES = ("/var/lib/spark-master", "/etc/spark-master")
-#: The configuration files of older releases, which did not record the files that they wrote. Do not add newer files here. The host_files
+#: Stored by 0.2.0 or earlier: these configuration files, without an ownership record. Do not add newer files here. The host_files
 #: module records the ownership of a file when it writes the file.
 SPARK_FILES = (
     *("spark-env.sh", "spark-defaults.conf", "workers", "slaves", "log4j2.properties", "log4j2-daemon.properties"),

@@ -1,4 +1,6 @@
-"""Recognize this project's files by their content and attributes. Earlier releases did not record which files they wrote.
+"""Recognize this project's files by their content and attributes.
+
+Stored by 0.2.0 or earlier: files without an ownership record.
 
 The header "Managed by Ansible" does not identify a file as this project's, because other roles write the same header.
 """

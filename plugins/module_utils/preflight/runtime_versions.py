@@ -93,7 +93,7 @@ def _candidates(kind: str, need: Requirements, probe: HostResult) -> Candidates:
         return runtimes.plan_for(kind, survey, runtimes.with_version(need["runtimes"], kind, version), probe.get("interpreter", ""))
 
     default = runtimes.planned_version(kind, survey, plan())
-    # The first releases created no links.
+    # Stored by 0.2.0 or earlier: a deployed host without these links.
     link = survey["python_link"] if kind == "python" else survey["java_link"]
     is_deployed = link or (facts and facts["layout"]["has_spark"])
     if is_deployed and plan().found:

@@ -53,7 +53,8 @@ def latch_problem(election: Mapping[str, Any], local: bool) -> str:
     """
     if election["mode"] != "ZOOKEEPER":
         return ""
-    # A latch outlives its master's connection until the session expires. Earlier releases report neither `connected` nor `masters`.
+    # A latch outlives its master's connection until the session expires.
+    # Stored by 0.3.0 or earlier: an installed latchkeeper that reports neither `connected` nor `masters`.
     places = [place for place, latch in enumerate(election["latches"], 1) if latch.get("connected", True)]
     some_missing = len(places) < election.get("masters", 0)
     own_missing = local and election["record"] and not (election["verdict"] == "process alive" and election["place"] in places)

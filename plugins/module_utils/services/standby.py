@@ -34,5 +34,6 @@ def problem(endpoint: str, timeout_s: float, latchkeeper: Sequence[str] = (), lo
     except subprocess.TimeoutExpired:
         return f"the latchkeeper did not list the latches within {LATCHKEEPER_TIMEOUT_S:g} s"
     except (OSError, ValueError):
-        # The latches are unknown if the latchkeeper is not installed, or if an earlier release restricted its configuration file.
+        # The latches are unknown if the latchkeeper is not installed.
+        # Stored by 0.6.0 or earlier: a configuration file of the latchkeeper that this user may be unable to read.
         return ""

@@ -29,7 +29,7 @@
     mode: "0644"
   loop: "{{ _monitoring_tls_jobs }}"
 
-# Stored by 0.2.0: a client certificate, with which Prometheus scraped the workers. This task is last, so that the tokens already exist.
+# Stored by 0.2.0 or earlier: a client certificate, with which Prometheus scraped the workers.
 - name: Reject a client certificate that can read job logs
   when: (_monitoring_secure_dir ~ '/web.pem') is exists
   ansible.builtin.fail:

@@ -16,7 +16,8 @@ from .platforms import Platform
 
 #: Seconds after which an unused file is deleted from the cache.
 RETENTION_S = 14 * 24 * 3600
-#: This part of every key invalidates the entries of 0.5.0, which may have public packages that were selected after a rejected login.
+#: Stored by 0.5.0 or earlier: entries that may have public packages, which were selected after a rejected login.
+#: This part of every key invalidates those entries.
 _KEY_VERSION = 2
 
 

@@ -3,7 +3,7 @@
 This code runs under the job's account, because the job controls these records:
   job_files.STAGED  The files with which a driver started.
   FETCHED           "SIZE MTIME_MS CTIME_MS PATH" for each downloaded file. launching/jvm/FetchedFiles.java writes an executor's record.
-                    Releases up to 0.6.0 omit CTIME_MS.
+                    Stored by 0.6.0 or earlier: entries without CTIME_MS.
   FETCHING          The paths that a starting executor downloads. The executor deletes this record before its first task.
   SCRATCH           The scratch directories that only one executor uses.
 Each entry of FETCHED, FETCHING and SCRATCH ends with a zero byte. An interrupted deletion can be repeated.
@@ -65,7 +65,7 @@ def remove(kind: str, directory: str, *paths: str) -> None:
 
 
 def _remove_for_driver(directory: Path, outputs: Collection[str]) -> None:
-    # Earlier releases used this directory as SPARK_LOCAL_DIRS.
+    # Stored by 0.5.0 or earlier: scratch files in this directory, which was the driver's SPARK_LOCAL_DIRS.
     for path in _subdirectories(directory / "local"):
         if _SPARK_SCRATCH.fullmatch(path.name):
             trees.remove(path)
@@ -164,8 +164,9 @@ def _remove_for_executor(working: Path) -> None:
 
 
 def _unchanged_project(working: Path, links: Collection[Path]) -> set[Path]:
-    """Return the project's unchanged files for an executor of an earlier release.
+    """Return the project's unchanged files for an executor without the record FETCHED.
 
+    Stored by 0.5.0 or earlier: executor directories without that record.
     ProjectFiles.java creates `links` after Spark has unpacked the project, and before any task starts.
     """
     linked_ns = min((link.lstat().st_mtime_ns for link in links), default=0)
@@ -198,7 +199,7 @@ def _unchanged_fetched(directory: Path) -> set[Path]:
 
 
 def _fetched_entries(directory: Path, path: Path, found: os.stat_result) -> tuple[str, str]:
-    """Return a file's entry in FETCHED, and its entry in the format of release 0.6.0."""
+    """Return a file's entry in FETCHED with and without CTIME_MS. Stored by 0.6.0 or earlier: the second form."""
     state = f"{found.st_size} {found.st_mtime_ns // 1_000_000}"
     name = f"./{path.relative_to(directory)}"
     return f"{state} {found.st_ctime_ns // 1_000_000} {name}", f"{state} {name}"

@@ -64,7 +64,7 @@ class HostValue:
 
     @classmethod
     def of(cls, host: str, name: str, secrets: Secrets) -> HostValue:
-        """Return a host's value. Release 0.5.0 writes no history, so a value that the history lacks follows all recorded values."""
+        """Return a host's value. Stored by 0.5.0 or earlier: a value that the history lacks, which follows all recorded values."""
         try:
             history = {key: int(version) for key, version in json.loads(secrets["history"])[name].items()}
         except (KeyError, ValueError, TypeError, AttributeError):
@@ -136,7 +136,7 @@ class Deployed:
 
         newest = max(candidates, key=lambda value: value.version)
         sources = [value.host for value in values if max(value.history.values()) > newest.version]
-        # A master that release 0.5.0 has reinstalled has no history, although its secrets are current.
+        # Stored by 0.5.0 or earlier: a reinstalled master without a history, although its secrets are current.
         if newest.recorded or self.unreachable:
             sources += [host for host, version in received.items() if version > newest.version]
         if name in ("rest", "cluster") and self._is_retired(newest):

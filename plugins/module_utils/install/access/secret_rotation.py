@@ -29,7 +29,7 @@ class Step:
 
 def _accepted_by(secrets: Mapping[str, str]) -> list[str]:
     values = [value.strip() for value in secrets.get("cluster_accepted", "").split(SEPARATOR)]
-    # Release 0.6.0 replaces the cluster secret without removing the list of an earlier rotation.
+    # Stored by 0.6.0 or earlier: a new cluster secret beside the list of an earlier rotation.
     return values if secrets["cluster"] in values else []
 
 
