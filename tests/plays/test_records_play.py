@@ -78,3 +78,12 @@ def test_an_older_checkout_needs_the_variable(tmp_path, deploy):
     assert "The hosts have spark-ha 99.0.0" in deploy("--limit", "w", "--tags", "sparkd_install", succeeds=False)
     deploy("-e", "preflight_allow_downgrade=true")
     assert read_records(tmp_path)["m"]["release"] == __version__
+
+
+def test_an_old_master_outside_the_limit_stops_the_run(tmp_path, deploy):
+    inventory = json.loads((tmp_path / "hosts.json").read_text())
+    inventory["all"]["vars"]["sample"]["sparkd_releases"] = {"spark-master.service": "0.6.0"}
+    (tmp_path / "hosts.json").write_text(json.dumps(inventory))
+    output = deploy("--limit", "w", succeeds=False)
+    assert "spark-master 0.6.0 on m" in output and "-b -m raw -a 'systemctl stop spark-master'" in output
+    assert read_records(tmp_path)["w"]["record"] is None

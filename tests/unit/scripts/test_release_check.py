@@ -34,10 +34,10 @@ def test_a_run_continues_with_the_interrupted_and_failed_parts(check):
 
 
 def test_a_result_counts_only_for_its_commit_and_its_previous_release(check, tmp_path):
-    assert check("slow upgrade") == (0, ["slow", "example-upgrade"])
+    assert check("slow example-upgrade") == (0, ["slow", "example-upgrade"])
     commit(tmp_path, "-m", "second")
-    assert check("slow upgrade") == (0, ["slow", "example-upgrade"])
-    assert check("slow upgrade", PREVIOUS_RELEASE="HEAD~") == (0, ["example-upgrade"])
+    assert check("slow example-upgrade") == (0, ["slow", "example-upgrade"])
+    assert check("slow example-upgrade", PREVIOUS_RELEASE="HEAD~") == (0, ["example-upgrade"])
 
 
 def test_only_named_parts_that_passed_are_accepted_from_an_ancestor(check, tmp_path, capsys):
@@ -50,10 +50,10 @@ def test_only_named_parts_that_passed_are_accepted_from_an_ancestor(check, tmp_p
 
 
 def test_a_result_of_another_branch_or_previous_release_is_not_accepted(check, tmp_path):
-    assert check("upgrade") == (0, ["example-upgrade"])
+    assert check("example-upgrade") == (0, ["example-upgrade"])
     commit(tmp_path, "-m", "second")
-    assert check("upgrade --accept upgrade", PREVIOUS_RELEASE="HEAD~") == (0, [])
-    assert check("upgrade slow --accept upgrade") == (0, ["example-upgrade", "slow"])
+    assert check("example-upgrade --accept example-upgrade", PREVIOUS_RELEASE="HEAD~") == (0, [])
+    assert check("example-upgrade slow --accept example-upgrade") == (0, ["example-upgrade", "slow"])
     commit(tmp_path, "--amend", "-m", "rewritten")
     assert check("slow --accept slow") == (0, ["slow"])
 

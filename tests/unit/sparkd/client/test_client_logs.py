@@ -38,7 +38,7 @@ def down(status: Chunk, reason: str = "unreachable") -> Log:
 def follow(monkeypatch: pytest.MonkeyPatch, *script: Log, tail: int | None = None) -> tuple[bytes, list[str], str]:
     """Follow a log that responds as scripted and repeats its last entry. Return the output, the warnings and the final problem."""
     responses = itertools.chain(script, itertools.repeat(script[-1], 100))
-    monkeypatch.setattr(logs, "read", lambda _client, _process, _stream, offset, length=None: next(responses)(offset, length))
+    monkeypatch.setattr(logs, "read", lambda _client, _process, _stream, offset, length=None, wait=None: next(responses)(offset, length))
     output, warnings = bytearray(), []
     reader = Reader(
         Client((), patience_s=DEADLINE_S), Process("driver-1", 1), lambda _, data: output.extend(data), warnings.append, ["stdout"], tail
