@@ -37,6 +37,7 @@ def test_node_exporter_is_scraped_only_on_hosts_with_a_port(tmp_path: Path) -> N
 
 
 def test_credentials_come_from_the_first_usable_master(tmp_path: Path) -> None:
+    (tmp_path / "expiry.json").touch()
     (tmp_path / "web-ca.pem").touch()
     (tmp_path / "ssh").write_text("#!/bin/sh\nexit 255\n")
     (tmp_path / "ssh").chmod(0o755)
@@ -48,5 +49,6 @@ def test_credentials_come_from_the_first_usable_master(tmp_path: Path) -> None:
     }
     given = {"cluster_secure": True, "monitoring_dir": str(tmp_path), "ansible_become": False}
     (tmp_path / "hosts.json").write_text(json.dumps({"all": {"vars": given}, "spark_masters": {"hosts": masters}}))
-    _, output = run(tmp_path / "hosts.json", ROOT / "playbooks/monitoring.yml", "-v", f"-ecluster_access_dir={tmp_path}")
+    directories = [f"-e{name}={tmp_path}" for name in ("cluster_tls_dir", "cluster_access_dir")]
+    _, output = run(tmp_path / "hosts.json", ROOT / "playbooks/monitoring.yml", "-v", *directories)
     assert "ok: [down -> usable]" in output, output

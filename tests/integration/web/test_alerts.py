@@ -192,6 +192,7 @@ def test_a_dead_leader_raises_an_alert(tmp_path: Path) -> None:
 def test_prometheus_scrapes_a_secure_cluster_with_its_credentials(tmp_path: Path) -> None:
     ca = Authority(tmp_path)
     access = write_access(tmp_path / "access", ca)
+    (tmp_path / "expiry.json").touch()
     target = tmp_path / "prometheus"
     for name in ("rest.key", "cluster.secret"):
         (tmp_path / name).write_text(f"{name[0] * 42}A\n")
