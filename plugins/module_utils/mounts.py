@@ -93,9 +93,9 @@ def location(real: str, mounts: Mapping[str, Mapping[str, Any]], expected: Mappi
 def disk_record() -> dict[str, Any]:
     """Return the content of DISK_RECORD. Its lists are empty if the file is missing or invalid."""
     try:
-        record = json.loads(system_text(Path(DISK_RECORD)).removeprefix("\ufeff"))
+        record = json.loads(Path(DISK_RECORD).read_bytes())
         return {name: list(record.get(name, ())) for name in ("directories", "mounts")}
-    except (ValueError, TypeError, AttributeError):
+    except (OSError, ValueError, TypeError, AttributeError):
         return {"directories": [], "mounts": []}
 
 

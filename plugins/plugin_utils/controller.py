@@ -24,6 +24,7 @@ NEEDED_BY = {
     "bcrypt": ("cluster_secure",),
     "paramiko": ("ssh_trust_first_login_password",),
     "uv": ("spark_python_packages",),
+    "webencodings": ("spark_python_packages",),
 }
 
 

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from urllib.parse import unquote_to_bytes, urlsplit
 
-from ..config.files import FileProblem, private
+from ..config.files import FileProblem, private_text
 from ..core.schedules import name_problem
 from ..shared.health import Problem, is_heartbeat_url
 from ..util.background import in_background
@@ -26,7 +26,7 @@ CONCURRENT_REQUESTS = 50
 
 def read_url(path: Path) -> str:
     """Return the URL in a file. Raises FileProblem if other users can read the file, or if its content is not a URL."""
-    url = private(path).decode("utf-8-sig", errors="replace")
+    url = private_text(path).strip()
     if not is_heartbeat_url(url):
         raise FileProblem(f"{path} must contain one http:// or https:// URL; percent-encode spaces and non-ASCII characters")
     return url
@@ -35,7 +35,7 @@ def read_url(path: Path) -> str:
 def read_schedule_urls(path: Path) -> dict[str, str]:
     """Return the URL of each schedule in a file whose lines have the form NAME URL. Raises FileProblem."""
     urls = {}
-    for number, line in enumerate(private(path).decode("utf-8-sig", errors="replace").splitlines(), 1):
+    for number, line in enumerate(private_text(path).splitlines(), 1):
         words = line.split()
         if not words or words[0].startswith("#"):
             continue

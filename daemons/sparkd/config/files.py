@@ -11,6 +11,7 @@ import subprocess
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
+from ..shared import text_files
 from ..shared.secret_keys import Secret, is_commonplace, redact
 from . import limits
 from .quoting import split
@@ -221,7 +222,7 @@ def properties(text: str) -> dict[str, str]:
         if value[:1] in ("=", ":"):
             value = value[1:].lstrip(" \t\f")
         try:
-            if UNREADABLE in logical:
+            if UNREADABLE in logical or "\0" in logical:
                 raise ValueError("the line is not UTF-8; save the file as UTF-8, or use an escape such as \\u00e9")
             found[_unescape(logical[:end])] = _trim(_unescape(value))
         except ValueError as error:
@@ -276,9 +277,21 @@ def _unescape(text: str) -> str:
 
 def private(path: Path) -> bytes:
     """Return a file's bytes without surrounding whitespace. Raises FileProblem if other users can read or change the file."""
+    return _private_bytes(path).strip()
+
+
+def private_text(path: Path) -> str:
+    """Return a file's text. Raises FileProblem if other users can read or change the file, or if it cannot be decoded."""
+    try:
+        return text_files.decode(_private_bytes(path), path)
+    except text_files.EncodingError as error:
+        raise FileProblem(str(error)) from None
+
+
+def _private_bytes(path: Path) -> bytes:
     try:
         found = path.stat()
-        data = path.read_bytes()[: FILE_LIMIT + 1].strip()
+        data = path.read_bytes()[: FILE_LIMIT + 1]
     except OSError as error:
         raise FileProblem(f"{path} cannot be read: {error.strerror or error}") from None
     if not stat.S_ISREG(found.st_mode):

@@ -8,6 +8,7 @@ health         the thresholds and messages of `sparkd check` and status.yml
 health_metrics extracts the values for those rules from a daemon's metrics
 pip_config     reads pip's settings and translates them for uv
 secret_keys    the definition of a secret, and redaction
+text_files     decodes the files that users write
 uv_logins      finds a rejected index login in uv's output
 versions       the Python versions that site.yml installs and that each Spark version supports
 """

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-import codecs
 import re
+import tokenize
 import tomllib
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from ...shared import text_files
 from .errors import BuildError
 
 #: PEP 723 defines the block of a script's inline metadata by a regular expression.
@@ -73,10 +74,23 @@ class Table:
 
 
 def read_text(path: Path) -> str:
-    """Return the text of a file in UTF-8 or UTF-16, with Unix line ends."""
-    raw = path.read_bytes()
-    encoding = "utf-16" if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
-    return raw.decode(encoding, "replace").replace("\r\n", "\n").replace("\r", "\n")
+    """Return the text of a file, with Unix line ends. Raises BuildError if the file cannot be decoded."""
+    try:
+        return _read_python(path) if path.suffix == ".py" else text_files.decode(path.read_bytes(), path)
+    except text_files.EncodingError as error:
+        raise BuildError(str(error)) from None
+
+
+def _read_python(path: Path) -> str:
+    """Return the text of a Python file, in the encoding that the file declares. Raises EncodingError."""
+    try:
+        with tokenize.open(path) as file:
+            source = file.read()
+    except (SyntaxError, UnicodeDecodeError):
+        raise text_files.EncodingError(path) from None
+    if "\0" in source:
+        raise text_files.EncodingError(path)
+    return source
 
 
 def read_toml(path: Path) -> Table:

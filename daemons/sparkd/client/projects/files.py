@@ -51,12 +51,12 @@ class Files:
 
 
 def select_files(root: Path, notice: Callable[[str], None], outputs: Collection[str] = (), *, is_project: bool) -> Files:
-    """Select the files for --project or for --working-dir, without the relative paths `outputs`. Raises OSError."""
+    """Select the files for --project or for --working-dir, without the relative paths `outputs`. Raises BuildError, OSError."""
     return _Selector(root, notice, tuple(outputs), is_project).select()
 
 
 def project_files(root: Path, notice: Callable[[str], None], outputs: Collection[str] = ()) -> dict[str, Path]:
-    """Return the files that --working-dir uploads, and report what is left out. Raises OSError."""
+    """Return the files that --working-dir uploads, and report what is left out. Raises BuildError, OSError."""
     files = select_files(root, notice, outputs, is_project=False)
     report_ignored(files.ignored, files.paths, notice)
     return dict(files.paths)
@@ -165,7 +165,7 @@ class _Selector:
 
     def _read_rules(self, base: Path, *names: str | Path) -> tuple[IgnoreFile, ...]:
         paths = [base / name for name in names]
-        return tuple(ignore_rules.read(path, base, self._ignores_case, self._notice) for path in paths if path.is_file())
+        return tuple(ignore_rules.read(path, base, self._ignores_case) for path in paths if path.is_file())
 
     def _add_git_names(self, names: list[str] | None) -> bool:
         """Record a result of `git ls-files`, and return whether the command succeeded."""

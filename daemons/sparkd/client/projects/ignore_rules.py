@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -47,16 +47,16 @@ def excludes(files: Sequence[IgnoreFile], path: Path, is_directory: bool) -> boo
     return None
 
 
-def read(path: Path, base: Path, ignores_case: bool, notice: Callable[[str], None]) -> IgnoreFile:
-    """Read an ignore file. `ignores_case` is git's setting, and does not apply to .sparkdignore."""
+def read(path: Path, base: Path, ignores_case: bool) -> IgnoreFile:
+    """Read an ignore file. `ignores_case` is git's setting, and does not apply to .sparkdignore. Raises BuildError."""
     is_sparkdignore = path.name == SPARKDIGNORE
     ignores_case = ignores_case and not is_sparkdignore
-    text = _decode_sparkdignore(path) if is_sparkdignore else path.read_text("utf-8-sig", "replace")
+    text = read_text(path)
+    if is_sparkdignore:
+        text = _strip_line_ends(text)
     if ignores_case:
         text = text.lower()
     patterns = [_TRAILING_SPACES.sub("", line) for line in text.split("\n") if not line.startswith("#")]
-    if any("\ufffd" in pattern for pattern in patterns):
-        notice(f"warning: {path} is not UTF-8, so some of its patterns have no effect. Save it as UTF-8.")
     return IgnoreFile(
         base=base,
         is_sparkdignore=is_sparkdignore,
@@ -67,11 +67,8 @@ def read(path: Path, base: Path, ignores_case: bool, notice: Callable[[str], Non
     )
 
 
-def _decode_sparkdignore(path: Path) -> str:
-    """Return the text without invisible characters at the ends of lines. Unlike git, sparkd also accepts the encodings of Windows."""
-    text = read_text(path)
-    if "\ufffd" in text:
-        text = path.read_text("cp1252", "replace")
+def _strip_line_ends(text: str) -> str:
+    """Return the text without invisible characters at the ends of lines. An escaped space is kept."""
     return "\n".join(line if line.endswith("\\ ") else line.rstrip() for line in text.splitlines())
 
 

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from ...client.submit_defaults import Properties
+from ...shared import text_files
 from ...shared.secret_keys import REDACTION_KEY
 from ..common import UsageError, report
 
@@ -46,16 +47,17 @@ def _evaluate(value: str, written: str, variables: Mapping[str, str]) -> str:
 def _read(path: str) -> dict[str, str]:
     from dotenv.parser import parse_stream
 
-    from ...client.projects.documents import read_text
-
     if not Path(path).exists():
         raise UsageError(f"--env-file {path}: there is no such file")
-    text = read_text(Path(path))
+    try:
+        text = text_files.decode(Path(path).read_bytes(), Path(path))
+    except text_files.EncodingError as error:
+        raise UsageError(f"--env-file {error}") from None
     values: dict[str, str] = {}
     for line in parse_stream(io.StringIO(text)):
-        if line.error or {"\0", "\ufffd"} & {*f"{line.key}{line.value}"}:  # The message omits the line, which may have a secret.
+        if line.error:  # The message omits the line, which may have a secret.
             number = line.original.line + line.original.string.removesuffix(line.original.string.lstrip()).count("\n")
-            raise UsageError(f"--env-file {path}, line {number}: expected NAME=VALUE in UTF-8, with matching quotes")
+            raise UsageError(f"--env-file {path}, line {number}: expected NAME=VALUE, with matching quotes")
         if line.key and line.value is not None:
             values[line.key] = _evaluate(line.value, line.original.string.partition("=")[2].lstrip(), os.environ | values)
     if skipped := [name for name in HOST_VARIABLES if values.pop(name, None) is not None]:

@@ -30,6 +30,7 @@ CONTROLLER = (
     "paramiko>=3.5,<6",
     "pip>=22.3",
     "uv>=0.13,<1",
+    "webencodings>=0.5.1,<1",
 )
 FOLDERS = ("spark", "downloads", "wheels", "controller")
 TITLE = "spark-ha offline bundle\n"

@@ -187,7 +187,7 @@ def test_unconfigured_user_gets_a_hint_without_waiting(tmp_path: Path, capsys: C
     def closed(path: Path) -> bytes:
         raise FileProblem(f"{path} cannot be read: Permission denied")
 
-    monkeypatch.setattr(client, "secret", closed)
+    monkeypatch.setattr(client, "private_text", closed)
     monkeypatch.setattr(os, "access", lambda *_: False)
     assert cli.run(["list", "--token-file", str(key)]) == 2
     assert "Permission denied; " in (message := capsys.readouterr().err)

@@ -172,6 +172,23 @@ def test_files_with_windows_encoding_are_read(tmp_path: Path) -> None:
     assert files.properties(files.read(path)) == {"spark.worker.timeout": "30s", "spark.a": "\u00e9"}
 
 
+def test_properties_in_utf_16_are_rejected_because_spark_cannot_read_them(tmp_path: Path) -> None:
+    path = tmp_path / "file"
+    path.write_text("spark.a 1", encoding="utf-16-le")
+    with pytest.raises(ValueError, match="line 1: the line is not UTF-8"):
+        files.properties(files.read(path))
+
+
+def test_a_private_file_is_decoded_by_its_byte_order_mark(tmp_path: Path) -> None:
+    path = tmp_path / "file"
+    path.touch(0o600)
+    path.write_text("\ufefffür\r\n", encoding="utf-16-be")
+    assert files.private_text(path) == "für\n"
+    path.write_text("für", encoding="cp1252")
+    with pytest.raises(files.FileProblem, match=f"{path} is not UTF-8 text"):
+        files.private_text(path)
+
+
 def test_latin_1_is_allowed_in_comments_but_not_in_values(tmp_path: Path) -> None:
     path = tmp_path / "file"
     path.write_bytes(b"# f\xfcr alle\nspark.worker.timeout 30s\n")

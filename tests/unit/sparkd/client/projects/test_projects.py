@@ -313,6 +313,42 @@ def test_a_project_has_the_files_that_git_selects_unless_sparkdignore_differs(la
     assert "data/, lib/, logs.py" in notices[0]
 
 
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be"])
+def test_a_byte_order_mark_selects_the_encoding(laptop, encoding):
+    mark = "\ufeff" if encoding == "utf-16-be" else ""
+    files = {".gitignore": "für.txt\r\n", ".sparkdignore": "ß.txt\r\n", ".env": "B=für\r\n"}
+    laptop.write({name: (mark + text).encode(encoding) for name, text in files.items()})
+    laptop.write({"für.txt": "", "ß.txt": "", "kept.txt": ""})
+    laptop.send("--working-dir", ".", "--env-file", ".env", "--py", "main.py")
+    assert [path.name for path in laptop.job.glob("*.txt")] == ["kept.txt"]
+    assert laptop.described["environment"]["B"] == "für"
+
+
+@pytest.mark.parametrize("content", ["# für\n".encode("cp1252"), "# a\n".encode("utf-16-le")], ids=["cp1252", "nul"])
+@pytest.mark.parametrize(
+    ("name", "options"),
+    [
+        (".gitignore", ("--working-dir", ".")),
+        (".sparkdignore", ("--working-dir", ".")),
+        (".env", ("--working-dir", ".", "--env-file", ".env")),
+        ("requirements.txt", PROJECT),
+        ("pyproject.toml", PROJECT),
+        ("pip.conf", PROJECT),
+        ("main.py", PROJECT),
+    ],
+)
+def test_a_file_in_another_encoding_is_rejected_by_name(laptop, monkeypatch, name, options, content):
+    laptop.write({name: content})
+    monkeypatch.setenv("PIP_CONFIG_FILE", str(laptop.root / "pip.conf"))
+    with pytest.raises((ClientError, UsageError), match=re.escape(f"{name} is not UTF-8 text. Save it as UTF-8.")):
+        laptop.send(*options, "--py", "main.py")
+
+
+def test_a_python_file_can_declare_its_encoding(laptop):
+    laptop.write({"main.py": "# coding: cp1252\nprint(ascii('ü'))".encode("cp1252")})
+    assert laptop.output() == r"'\xfc'"
+
+
 def test_an_env_file_is_named_and_its_values_are_secrets(laptop):
     laptop.write({".gitignore": ".env", "main.py": "import os; print(os.environ.get('T', 'orders'), os.environ.get('B'))"})
     laptop.write({".env": '\ufeffexport T="orders #test" # comment\r\nB=file\r\nJAVA_HOME=/laptop\r\n'})
