@@ -7,6 +7,8 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any
 
+from . import pages
+
 DEFAULT_PATH = "/etc/spark/latchkeeper.json"
 SIZE_LIMIT = 1024 * 1024
 
@@ -94,10 +96,10 @@ def servers(connect: str) -> tuple[tuple[str, int], ...]:
     """Return the (host, port) of each server in a connect string. The chroot is ignored, and the default port is 2181."""
     result = []
     for part in connect.partition("/")[0].split(","):
-        host, colon, port = part.strip().rpartition(":")
-        if not colon or port.endswith("]"):
-            host, port = part.strip(), "2181"
-        if not host or not port.isascii() or not port.isdigit():
-            raise ConfigError(f"zookeeper={connect!r}: {part!r} is not host:port")
-        result.append((host.strip("[]"), int(port)))
+        server = part.strip()
+        has_port = ":" in server and not server.endswith("]")
+        try:
+            result.append(pages.split_endpoint(server if has_port else f"{server}:2181"))
+        except pages.PageError:
+            raise ConfigError(f"zookeeper={connect!r}: {part!r} is not host:port") from None
     return tuple(result)

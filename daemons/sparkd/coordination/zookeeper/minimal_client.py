@@ -15,6 +15,8 @@ import struct
 import time
 from typing import TYPE_CHECKING
 
+from . import connect_string
+
 if TYPE_CHECKING:  # Importing ssl would slow down the fence on clusters without TLS.
     import ssl
 
@@ -192,12 +194,7 @@ class Session:
 
 def servers(hosts: str) -> list[tuple[str, int]]:
     """Parse a connect string that has no chroot, and return its servers in random order. Raises ValueError."""
-    found = []
-    for entry in hosts.split(","):
-        host, colon, port = entry.strip().rpartition(":")
-        if not colon or port.endswith("]"):
-            host, port = entry.strip(), "2181"
-        found.append((host.strip("[]"), int(port)))
+    found = connect_string.addresses(hosts)
     random.shuffle(found)
     return found
 

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 from urllib.parse import urlsplit
 
+from ...coordination.zookeeper import connect_string
 from ...coordination.zookeeper.layout import place
 from ...core.values import Json
 from ...shared import tcp_probe
@@ -44,10 +45,8 @@ def targets(daemon: MasterInterface) -> Iterator[Target]:
             yield Target("master", master.host, rest.port)
     recovery = daemon.settings.recovery
     if recovery.mode == "ZOOKEEPER" and recovery.zookeeper_url:
-        for server in place(recovery.zookeeper_url, recovery.zookeeper_dir).hosts.split(","):
-            host, _, port = server.rpartition(":")
-            if port.isdecimal():
-                yield Target("zookeeper", host.strip("[]"), int(port))
+        for host, port in connect_string.addresses(place(recovery.zookeeper_url, recovery.zookeeper_dir).hosts):
+            yield Target("zookeeper", host, port)
     for host, peer_port, election_port in daemon.settings.quorum_servers:
         yield Target("zookeeper_peer", host, peer_port)
         yield Target("zookeeper_election", host, election_port)

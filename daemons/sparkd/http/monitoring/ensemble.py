@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 
 from prometheus_client.core import GaugeMetricFamily, Metric
 
-from ...coordination.zookeeper import srvr
+from ...coordination.zookeeper import connect_string, srvr
 from ...coordination.zookeeper.layout import place
 from ...coordination.zookeeper.tls import zookeeper_context
 from ...settings import RecoverySettings
@@ -75,5 +75,5 @@ class Ensemble:
 
 
 async def _probe(server: str, tls: ssl.SSLContext | None = None) -> srvr.Response:
-    host, _, port = server.rpartition(":")
-    return await srvr.query(host.strip("[]"), int(port), PATIENCE_S, tls) if port.isdecimal() else srvr.Response("down", None)
+    host, port = connect_string.address(server)
+    return await srvr.query(host, port, PATIENCE_S, tls)
