@@ -9,6 +9,8 @@ import re
 import struct
 from dataclasses import dataclass
 
+from ..java import mutf
+
 #: Maximum size of a class file in bytes. The largest class in spark-core 4.3 is 0.2 MiB.
 SIZE_LIMIT = 4 * 1024 * 1024
 
@@ -139,12 +141,8 @@ class _Parser:
         length = int.from_bytes(self.data[offset : offset + 2], "big")
         raw = self.data[offset + 2 : offset + 2 + length]
         try:
-            if raw.isascii():
-                return raw.decode("ascii")
-            if max(raw) >= 0xF0:  # Modified UTF-8 uses surrogate pairs instead of four-byte sequences.
-                raise ClassFileError(f"constant {index} is not modified UTF-8")
-            return raw.replace(b"\xc0\x80", b"\0").decode("utf-8", "surrogatepass")
-        except UnicodeDecodeError:
+            return mutf.decode(raw)
+        except ValueError:
             raise ClassFileError(f"constant {index} is not modified UTF-8") from None
 
     def class_name(self, index: int) -> str:

@@ -10,6 +10,7 @@ import struct
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
+from ..java import mutf
 from ..java.graph import SC_BLOCK_DATA, SC_ENUM, SC_EXTERNALIZABLE, SC_SERIALIZABLE, SC_WRITE_METHOD, Field
 from .classfile import (
     ACC_ABSTRACT,
@@ -166,7 +167,7 @@ def _traits(cls: ClassFile, find: Find, platform: Platform) -> int:
 
 def _utf(text: str) -> bytes:
     """Encode a name from a class file as modified UTF-8 with a two-byte length prefix."""
-    raw = text.encode("utf-8", "surrogatepass").replace(b"\0", b"\xc0\x80")
+    raw = mutf.encode(text)
     return struct.pack(">H", len(raw)) + raw
 
 
