@@ -20,6 +20,7 @@ from pathlib import Path
 
 from ...core.values import ProcessRef
 from ...settings import WorkerSettings
+from ...util import shared_files
 from ..files import Layout, directory_name, owner_of, read_json, write_private
 from . import job_dirs, trees
 
@@ -87,12 +88,9 @@ def share(layout: Layout, settings: WorkerSettings, ref: ProcessRef, dirs: Seque
         file = Path(settings.shuffle_secrets, directory_name(ref.owner))
         with contextlib.suppress(FileExistsError):
             (layout.runs / file.name / SECRET).symlink_to(file)
-        fd, temporary = tempfile.mkstemp(prefix=".", dir=file.parent)
-        with os.fdopen(fd, "w", encoding="utf-8") as out:
-            os.fchmod(fd, 0o640)  # The directory is setgid, so the file has the service's group.
-            own = (os.path.realpath(path) for path in directories(layout, ref.owner) if job_dirs.uid_of(path, job_dirs.WRITE) == uid)
-            out.write("\n".join((secret, *own)))
-        Path(temporary).replace(file)
+        own = [os.path.realpath(path) for path in directories(layout, ref.owner) if job_dirs.uid_of(path, job_dirs.WRITE) == uid]
+        # The directory is setgid, so the file has the service's group.
+        shared_files.replace(file, "\n".join((secret, *own)), mode=0o640)
 
 
 def directories(layout: Layout, app_id: str) -> tuple[Path, ...]:

@@ -8,16 +8,14 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import logging
-import os
 import re
 import struct
-import tempfile
 import zipfile
 import zlib
-from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+from ...util import shared_files
 from . import classes, tables
 from .classfile import SIZE_LIMIT, ClassFile, ClassFileError, parse
 from .compute import ClassInfo, Unresolved, class_info
@@ -211,20 +209,6 @@ def _write_cache(entry: Path, table: Table) -> None:
     """Write a class table to the cache atomically. Errors are only logged, because a missing cache merely slows down the next start."""
     try:
         entry.parent.mkdir(parents=True, exist_ok=True)
-        with _replacing(entry) as temporary:
-            temporary.write_text(tables.dump(table), encoding="utf-8")
+        shared_files.replace(entry, tables.dump(table))
     except OSError as error:
         log.warning("event=lines_cache_not_written file=%s why=%s", entry, error)
-
-
-@contextlib.contextmanager
-def _replacing(path: Path) -> Iterator[Path]:
-    """Yield a temporary file that replaces `path` if the block finishes without an exception."""
-    handle, name = tempfile.mkstemp(prefix=".lines-", dir=path.parent)
-    os.close(handle)
-    temporary = Path(name)
-    try:
-        yield temporary
-        temporary.replace(path)
-    finally:
-        temporary.unlink(missing_ok=True)

@@ -455,22 +455,13 @@ def fetch_into_cache(
     return True, path, sha256
 
 
-def write_atomically(path: Path, text: str) -> None:
-    """Write a small file atomically, so that a reader never sees partial content, even after a power cut."""
-    part = path.with_name(f"{path.name}.part-{os.getpid()}")
-    part.write_text(text, encoding="utf-8")
-    atomic_files.sync_file(part)
-    part.replace(path)
-    atomic_files.sync_directory(path.parent)
-
-
 def seal(path: Path, sha256: str, facts: dict[str, str]) -> None:
     """Mark a cached file as complete by writing a checksum file and a JSON record of its digest, size and modification time."""
     atomic_files.sync_file(path)
     stat = path.stat()
-    write_atomically(path.with_name(f"{path.name}.sha256"), f"{sha256}  {path.name}\n")
+    atomic_files.write(path.with_name(f"{path.name}.sha256"), f"{sha256}  {path.name}\n".encode(), durable=True)
     record = {"sha256": sha256, "size": stat.st_size, "mtime_ns": stat.st_mtime_ns, "facts": facts}
-    write_atomically(path.with_name(f"{path.name}.json"), json.dumps(record, indent=1, sort_keys=True) + "\n")
+    atomic_files.write(path.with_name(f"{path.name}.json"), json.dumps(record, indent=1, sort_keys=True).encode() + b"\n", durable=True)
 
 
 def sealed(path: Path) -> tuple[str, dict[str, str]] | None:

@@ -16,6 +16,7 @@ import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, python_lock, wheels
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import MANIFEST, ArtifactError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import MACHINES, PYTHONS, Target
@@ -69,7 +70,7 @@ def controller_wheels(target: Target, cache: Path) -> list[Path]:
             paths = wheels.download(f"Ansible for {target} (bundle_controller_platforms)", requirements, target.pip_options(), house)
             for path in paths:
                 artifacts.seal(path, artifacts.digest_of(path), {})
-            artifacts.write_atomically(listing, json.dumps([path.name for path in paths]))
+            atomic_files.write(listing, json.dumps([path.name for path in paths]).encode(), durable=True)
     return paths
 
 
@@ -95,7 +96,7 @@ class BundleWriter:
         path = self.directory / name
         if not path.is_file() or path.read_bytes() != text.encode():
             path.parent.mkdir(parents=True, exist_ok=True)
-            artifacts.write_atomically(path, text)
+            atomic_files.write(path, text.encode(), durable=True)
             self.changed = True
 
     def add(self, name: str, source: Path, sha256: str = "") -> None:
