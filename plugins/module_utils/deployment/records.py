@@ -4,6 +4,8 @@ import re
 from collections.abc import Iterable
 from typing import TypedDict
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import numbers_of
+
 
 class Record(TypedDict):
     """What a host last received from site.yml or add_workers.yml. Later releases may add fields, but must keep these."""
@@ -41,7 +43,7 @@ def has_missed(host: str, record: Record | None, newest: Record | None) -> bool:
 
 def release_order(release: str) -> tuple[int, ...]:
     """Return the sort key of a release such as 0.10.1. An unknown release sorts first."""
-    return tuple(int(number) for number in re.findall(r"\d+", release)[:3])
+    return numbers_of(release)[:3]
 
 
 def sparkd_release(directory_name: str) -> str:

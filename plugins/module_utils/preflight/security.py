@@ -13,6 +13,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import ANY_QUEUE, folded
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.values import DEFAULT_QUEUE
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import numbers_of
 
 #: The first release of each minor version whose AES-GCM works (SPARK-56227). Later minor versions have the repair from the start.
 GCM_SINCE = {(3, 5): 9, (4, 0): 4, (4, 1): 3}
@@ -96,7 +97,7 @@ def _without_effect(inventory: Inventory) -> Iterator[Problem]:
 
 def supports_gcm(version: str) -> bool:
     """Return whether AES-GCM works in a Spark release."""
-    major, minor, patch = map(int, re.findall(r"[0-9]+", version)[:3])
+    major, minor, patch = numbers_of(version)[:3]
     return (major, minor) > max(GCM_SINCE) or patch >= GCM_SINCE.get((major, minor), patch + 1)
 
 

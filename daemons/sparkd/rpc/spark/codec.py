@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Any
 
+from ...shared.versions import numbers_of
 from ..java import reader, writer
 from ..java.graph import JavaObject, Limits, Node
 from ..java.tags import printable_name
@@ -206,12 +207,8 @@ def _by_options(options: Collection[str], fits: tuple[SparkVersion, ...]) -> tup
     """
     for given, since in _OPTIONS_SINCE.items():
         has = given in options
-        fits = tuple(line for line in fits if (_number(line) >= since) == has) or fits
+        fits = tuple(line for line in fits if (numbers_of(line.name) >= since) == has) or fits
     return fits
-
-
-def _number(line: SparkVersion) -> tuple[int, ...]:
-    return tuple(int(part) for part in line.name.split("."))
 
 
 def _read(reading: DecodeState, node: Node) -> Any:

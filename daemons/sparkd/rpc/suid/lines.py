@@ -24,6 +24,7 @@ import threading
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from ...shared.versions import numbers_of
 from . import homes as installed
 from . import tables
 from .classes import is_wanted
@@ -156,7 +157,7 @@ class SparkVersions:
         return SparkVersion(table)
 
     def _arrange(self) -> None:
-        lines = sorted([*self._shipped, *reversed(self._computed)], key=lambda line: _order(line.name))
+        lines = sorted([*self._shipped, *reversed(self._computed)], key=lambda line: numbers_of(line.name))
         index: dict[tuple[str, int], tuple[SparkVersion, ...]] = {}
         for line in lines:
             for name, suid in suids(line.table.classes).items():
@@ -176,7 +177,3 @@ def _releases(home: Path) -> tuple[installed.Release, ...]:
         return installed.releases(home)
     except OSError:
         return ()  # table_of reports the error later, if this installation is ever needed.
-
-
-def _order(name: str) -> tuple[int, ...]:
-    return tuple(int(part) for part in name.split("."))

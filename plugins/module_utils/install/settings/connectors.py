@@ -9,6 +9,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import CONNECTORS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import numbers_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 
 Variables = Mapping[str, Any]
@@ -53,12 +54,8 @@ def mismatch(name: str, version: str, lines: Mapping[str, Mapping[str, Any]]) ->
 
 def release(entry: str, version: str) -> str:
     """Return an entry's coordinates with placeholders, or an empty string if it has no release for a Spark version."""
-
-    def numbers(text: str) -> list[int]:
-        return [int(number) for number in re.findall(r"\d+", text)]
-
     releases = CONNECTORS[entry].releases if entry in CONNECTORS else {"": entry}
-    fitting = (first for first in releases if minor(first) in ("", minor(version)) and numbers(first) <= numbers(version))
+    fitting = (first for first in releases if minor(first) in ("", minor(version)) and numbers_of(first) <= numbers_of(version))
     return str(next(map(releases.get, fitting), ""))
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import shlex
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -15,6 +14,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.softwa
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.platforms import Package
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import ROOT, Survey
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import numbers_of
 
 #: The oldest Python that runs this collection's modules.
 MIN_MODULE_PYTHON = (3, 11)
@@ -145,7 +145,7 @@ def any_python(survey: Survey, interpreter: str = "") -> str:
 
 def version_tuple(version: str) -> tuple[int, ...]:
     """Return the first two numbers of a version, for comparisons."""
-    return tuple(int(number) for number in re.findall(r"\d+", version)[:2])
+    return numbers_of(version)[:2]
 
 
 def java_plan(survey: Survey, wanted: Request) -> Plan:
