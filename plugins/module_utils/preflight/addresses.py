@@ -9,6 +9,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import is_loopback
 
 #: Spark parses spark://host:port with java.net.URI, which rejects underscores and a last label that starts with a digit.
 LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"
@@ -109,7 +110,7 @@ def _users(inventory: Inventory) -> Iterator[Problem]:
 def _loopback_listeners(inventory: Inventory) -> Iterator[Problem]:
     """Find ZooKeeper servers that listen only on loopback although other hosts must connect to them."""
     for value, hosts in inventory.by_value("zookeeper_client_address", inventory.ensemble()):
-        if _is_loopback(str(value)) and set(inventory.spark_hosts()) - set(hosts[:1]):
+        if is_loopback(str(value)) and set(inventory.spark_hosts()) - set(hosts[:1]):
             yield Problem(
                 hosts,
                 "zookeeper_client_address",
@@ -117,13 +118,6 @@ def _loopback_listeners(inventory: Inventory) -> Iterator[Problem]:
                 "This is a loopback address, so masters on other hosts could not connect to ZooKeeper.",
                 "remove the variable, or set it to an address that the masters can reach.",
             )
-
-
-def _is_loopback(address: str) -> bool:
-    try:
-        return ipaddress.ip_address(address).is_loopback
-    except ValueError:
-        return address == "localhost"
 
 
 def _addresses(inventory: Inventory) -> Iterator[Problem]:
@@ -162,7 +156,7 @@ def _check_loopback(inventory: Inventory) -> Iterator[Problem]:
     for host in hosts:
         address = str(inventory.get(host, "cluster_ip") or inventory.get(host, "ansible_host") or "")
         named = str(inventory.get(host, "cluster_address") or "")
-        bad = next((text for text in (address, named) if text and _is_loopback(text)), None)
+        bad = next((text for text in (address, named) if text and is_loopback(text)), None)
         if bad:
             yield Problem(
                 (host,),

@@ -179,11 +179,11 @@ def moved_reason(name: str, now: Collection[str], bound: Collection[str]) -> str
 
 
 def is_loopback(address: str) -> bool:
-    """Return whether a text is an IPv4, IPv6 or IPv4-mapped loopback address."""
+    """Return whether a text is localhost, or an IPv4, IPv6 or IPv4-mapped loopback address."""
     try:
         return ipaddress.ip_address(address.removeprefix("::ffff:")).is_loopback
     except ValueError:
-        return False
+        return address == "localhost"
 
 
 def loopback_reason(name: str, now: Collection[str], bound: Collection[str]) -> str:

@@ -70,7 +70,7 @@ def problems(nodes: Sequence[Node], all_groups: Sequence[frozenset[str]]) -> Ite
     owners = {address: node.host for node in nodes for address in node.network["addresses"]}
     for node in nodes:
         # Skip a host whose configured address is loopback. Such a cluster runs on one machine, so no other host needs to connect.
-        if is_loopback(node.name) or node.name == "localhost":
+        if is_loopback(node.name):
             continue
         others = {group for groups, count in kinds.items() if count > (groups == node.groups) for group in groups}
         needed = {kind: port for kind, port in node.ports.items() if others & PORTS[kind][1]}
