@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Literal
 
+from ..shared import byte_sizes
 from . import values as v
 
 Role = Literal["master", "worker"]
@@ -32,7 +33,7 @@ class Field(str):
         if isinstance(default, bool):
             default = str(default).lower()
         elif isinstance(default, int | float):
-            default = f"{default / (v.size(f'1{unit}') if unit in ('k', 'm') else 1):.15g}{unit}"
+            default = f"{default / (byte_sizes.size(f'1{unit}') if unit in ('k', 'm') else 1):.15g}{unit}"
         self = super().__new__(cls, default or "")
         self.owner, self.name = owner, name
         return self

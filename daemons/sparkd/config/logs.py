@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 
 from ..settings import LogLimits
-from . import values as v
+from ..shared import byte_sizes
 from .sources import ParsedConfig
 
 STRATEGY, SIZE, INTERVAL, RETAINED = (
@@ -26,7 +26,7 @@ def executor_logs(found: ParsedConfig, usual: LogLimits) -> LogLimits:
     strategy = str(found.value(STRATEGY) or "").lower()
     if strategy == "size":
         try:
-            size = max(LEAST_BYTES, v.size(found.value(SIZE)))
+            size = max(LEAST_BYTES, byte_sizes.size(found.value(SIZE)))
         except ValueError as error:
             return _not_valid(found, SIZE, str(error), usual)
         # By default, Spark keeps all rotated files. sparkd limits their number instead. The files together hold about as many bytes as

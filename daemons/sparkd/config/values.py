@@ -11,11 +11,10 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from ..shared.byte_sizes import size
+
 _TIME = re.compile(r"(-?[0-9]+)([a-z]+)?")
 TIME_UNITS = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "min": 60.0, "h": 3600.0, "d": 86400.0}
-_SIZE = re.compile(r"([0-9]+)([a-z]+)?")
-SIZE_UNITS = {"b": 1, "k": 1 << 10, "kb": 1 << 10, "m": 1 << 20, "mb": 1 << 20, "g": 1 << 30, "gb": 1 << 30}
-SIZE_UNITS |= {"t": 1 << 40, "tb": 1 << 40, "p": 1 << 50, "pb": 1 << 50}
 INT_MAX = 2**31 - 1
 
 #: Minimum key length. Spark's JWSFilter rejects shorter keys, because HS256 needs 256 bits.
@@ -29,15 +28,6 @@ def seconds(text: str, unit: str = "s") -> float:
     if match is None or suffix not in TIME_UNITS:
         raise ValueError("a whole number and a unit: us, ms, s, m, min, h or d, as in 60s or 2min")
     return int(match.group(1)) * TIME_UNITS[suffix]
-
-
-def size(text: str, unit: str = "b") -> int:
-    """Parse a size and return it in bytes. `unit` applies to a number without a suffix."""
-    match = _SIZE.fullmatch(text.strip().lower())
-    suffix = (match.group(2) or unit) if match else ""
-    if match is None or suffix not in SIZE_UNITS:
-        raise ValueError("a whole number and a unit: b, k, m, g, t or p (kb, mb, ... mean the same), as in 512m or 2g")
-    return int(match.group(1)) * SIZE_UNITS[suffix]
 
 
 def store_size(text: str) -> int:

@@ -6,10 +6,10 @@ to `heap_mb`. The overhead is that of YARN and Kubernetes. Their formula has no 
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from dataclasses import replace
 
+from ..shared import byte_sizes
 from .entities import UNLIMITED
 from .values import DriverDescription, ResourceProfile
 
@@ -19,13 +19,14 @@ OVERHEAD_PERCENT, OVERHEAD_MB = 10, 384
 PYTHON_MB = 256
 #: The names of the amounts in a Spark resource profile.
 OVERHEAD, OFF_HEAP, PYTHON = "memoryOverhead", "offHeap", "pyspark.memory"
-_SIZE = re.compile(r"([0-9]{1,18})(b|[kmgtp]b?)?")
 
 
 def parse_mb(text: str, unit: str = "m") -> int:
     """Parse one of Spark's memory sizes, in which a bare number has `unit`. Return 0 for an invalid value."""
-    match = _SIZE.fullmatch(text.strip().lower())
-    return int(match[1]) << 10 * "bkmgtp".index((match[2] or unit)[0]) >> 20 if match else 0
+    try:
+        return byte_sizes.size(text, unit) >> 20
+    except ValueError:
+        return 0
 
 
 def amounts_of(properties: Mapping[str, str], kind: str) -> dict[str, int]:

@@ -17,7 +17,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, SizesRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost, measured_facts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.spark_names import PROPERTIES
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.values import SIZE_UNITS, TIME_UNITS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.values import TIME_UNITS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.byte_sizes import SIZE_UNITS
 
 #: Properties that contain the address of the host on which a process runs.
 OF_ONE_HOST = ("spark.driver.host", "spark.driver.bindAddress", "spark.executor.bindAddress")

@@ -10,7 +10,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.spark_names import OBSOLETE, UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.texts import options_problem
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.values import SIZE_UNITS, TIME_UNITS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.values import TIME_UNITS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.byte_sizes import SIZE_UNITS
 
 PROPERTY_VARIABLES = (
     "spark_defaults",

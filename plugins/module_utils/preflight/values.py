@@ -18,9 +18,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
     nearest,
     show,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.byte_sizes import is_memory_size
 
 #: A size needs a unit, because the JVM reads a bare number as bytes and Spark reads it as MiB.
-MEMORY = re.compile(r"^[1-9][0-9]*[kmgt]b?$", re.IGNORECASE)
 MEMORY_NAME = re.compile(r"_(memory|heap)$")
 
 #: Variables that must have the same value on every host, because the daemons of all hosts must agree.
@@ -177,7 +177,7 @@ def _check_range(name: str, value: Any, kind: str, spec: Mapping[str, Any]) -> t
             return "ZooKeeper requires a value of at least 1.", f"set {name} to the default, {_default(spec)}, or more."
         elif name.endswith(("_ms", "_s", "_mb", "_gb", "_cores", "_retries")) and number < 0:
             return "The value cannot be negative.", f"set {name} to zero or more, for example the default, {_default(spec)}."
-    if kind == "str" and MEMORY_NAME.search(name) and value != "" and not MEMORY.match(str(value)):
+    if kind == "str" and MEMORY_NAME.search(name) and value != "" and not is_memory_size(str(value)):
         return (
             "The value must be a memory size with a unit: a whole number followed by k, m, g or t.",
             f"use a size such as 512m or 2g, for example {name}: {_default(spec)}."

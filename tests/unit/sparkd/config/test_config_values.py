@@ -9,6 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from sparkd.config import values as v
+from sparkd.shared import byte_sizes
 
 
 @pytest.mark.parametrize(
@@ -33,13 +34,13 @@ def test_invalid_durations(text: str) -> None:
     [("0", 0), ("512m", 512 << 20), ("2g", 2 << 30), ("2GB", 2 << 30), ("1t", 1 << 40), ("3kb", 3072), ("7b", 7), ("1p", 1 << 50)],
 )
 def test_valid_sizes(text: str, expected: int) -> None:
-    assert v.size(text) == expected
+    assert byte_sizes.size(text) == expected
 
 
 @pytest.mark.parametrize("text", ["", "-1m", "1.5g", "1x", "1 g"])
 def test_invalid_sizes(text: str) -> None:
     with pytest.raises(ValueError, match="512m or 2g"):
-        v.size(text)
+        byte_sizes.size(text)
 
 
 @pytest.mark.parametrize("text", ["2", "1024", "1000000"])
@@ -112,7 +113,17 @@ def test_token_keys() -> None:
 @given(st.text(max_size=40))
 def test_any_text_is_parsed_or_raises_value_error(text: str) -> None:
     parsers: tuple[Callable[[str], object], ...] = (
-        *(v.seconds, v.size, v.memory_mb, v.boolean, v.IntegerRange(), v.port, v.Choice(("A", "B")), v.Seconds(1.0), v.Pattern("sd")),
+        *(
+            v.seconds,
+            byte_sizes.size,
+            v.memory_mb,
+            v.boolean,
+            v.IntegerRange(),
+            v.port,
+            v.Choice(("A", "B")),
+            v.Seconds(1.0),
+            v.Pattern("sd"),
+        ),
         *(v.regexes, v.words, v.line, v.token_key, v.master_url, v.web_url, v.host),
     )
     for parse in parsers:
