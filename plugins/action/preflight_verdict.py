@@ -9,6 +9,7 @@ from typing import Any
 from ansible.utils.display import Display
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment import changes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
     host_rules,
     layout,
@@ -134,8 +135,8 @@ def _check_dropped_workers(
 def _warn_about_check_mode(probes: ProbesByHost, unpredictable: Sequence[str]) -> None:
     pending = [host for host, probe in probes.items() if probe.get("python_pending")]
     display.warning(
-        f"A real run would first install Python on {preflight_model.name_list(pending)}. Without Python, check mode cannot "
-        f"predict the other changes on {preflight_model.name_list(unpredictable)}."
+        f"A real run would first install Python on {name_list(pending)}. Without Python, check mode cannot "
+        f"predict the other changes on {name_list(unpredictable)}."
     )
 
 
@@ -143,13 +144,13 @@ def _report(problems: list[preflight_model.Problem], hosts: ProbesByHost) -> dic
     """Display the warnings, and return a failure if there are errors."""
     for item in problems:
         if item.warning:
-            where = preflight_model.name_list(item.hosts)
+            where = name_list(item.hosts)
             display.warning(runnable(f"{item.variable}: {item.value} ({where}). {item.problem} Fix: {item.fix}"))
     errors = [item for item in problems if not item.warning]
     if not errors:
         return {}
     message = preflight_model.report(errors, list(hosts), "on the hosts")
     if installed := [host for host, probe in hosts.items() if probe.get("changed") and not probe.get("python_pending")]:
-        exception = f"only Python was installed, on {preflight_model.name_list(installed)}"
+        exception = f"only Python was installed, on {name_list(installed)}"
         message = message.replace("nothing was changed", exception, 1)
     return {"failed": True, "msg": runnable(message)}

@@ -75,7 +75,8 @@ class LookupModule(LookupBase):  # type: ignore[misc]
 
 
 def _no_hosts(wanted: list[str] | tuple[str, ...], groups: dict[str, list[str]]) -> str:
-    from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, name_list
+    from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+    from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory
     from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.rules import misspelled_groups
 
     inventory = Inventory(groups=groups, values={}, given={}, specs={}, lines={})

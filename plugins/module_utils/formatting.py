@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import re
+from collections.abc import Sequence
 from typing import Any
 
 _CONTROL = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\ud800-\udfff\ufffe\uffff\u202a-\u202e\u2066-\u2069]")
@@ -20,6 +21,15 @@ def one_line(value: Any) -> str:
     Values may come from a remote host. A newline in such a value could otherwise be used to forge a line of the report.
     """
     return printable(" ".join(str(value).split()))
+
+
+def name_list(names: Sequence[str], limit: int = 6) -> str:
+    """Return ``a, b and c``. A long list is truncated and ends with the number of omitted names."""
+    if len(names) > limit:
+        return f"{', '.join(names[:limit])} and {len(names) - limit} more"
+    if len(names) < 2:
+        return "".join(names)
+    return f"{', '.join(names[:-1])} and {names[-1]}"
 
 
 def figure(value: Any) -> str:

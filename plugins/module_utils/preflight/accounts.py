@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import account_ids
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.account_ids import (
     REPAIR,
@@ -14,7 +15,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access
     AccountId,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, WantedAccount
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
 

@@ -8,12 +8,13 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import recommended, sizing
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CAPACITY_RECORD
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import defaults, owned
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import AutoSizeRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.precedence import SIZE_VARIABLES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import computed_executors

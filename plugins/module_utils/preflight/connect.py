@@ -6,9 +6,10 @@ import re
 from collections.abc import Iterator
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict, as_int
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
 

@@ -9,10 +9,11 @@ import dataclasses
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, meant_by, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, meant_by, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import HostFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, SizesRequest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost, measured_facts

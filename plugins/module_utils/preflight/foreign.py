@@ -5,11 +5,12 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterator
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.survey import UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.takeover import BACKUPS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS, Inventory, Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS, Inventory, Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import ForeignConflict, HostFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import (
     ForeignRequest,

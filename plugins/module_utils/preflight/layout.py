@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import LayoutFacts
 
 

@@ -7,10 +7,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import UNITS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import MACHINES, PYTHONS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import access_advice
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import DiskSpace, HostFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, Requirements
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult, ProbesByHost, measured_facts

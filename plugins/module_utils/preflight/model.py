@@ -12,6 +12,7 @@ from functools import cached_property
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import redact_urls
 
@@ -244,15 +245,6 @@ def _edit_distance(one: str, other: str) -> int:
             return MAX_EDITS + 1
         before, last = last, line
     return last[-1]
-
-
-def name_list(names: Sequence[str], limit: int = 6) -> str:
-    """Return ``a, b and c``. A long list is truncated and ends with the number of omitted names."""
-    if len(names) > limit:
-        return f"{', '.join(names[:limit])} and {len(names) - limit} more"
-    if len(names) < 2:
-        return "".join(names)
-    return f"{', '.join(names[:-1])} and {names[-1]}"
 
 
 def report(problems: Sequence[Problem], everyone: Sequence[str], what: str) -> str:

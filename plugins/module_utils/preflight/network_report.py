@@ -6,7 +6,7 @@ import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Nodes, outcomes, plan, tested_port
 
 SHOWN_PAIRS = 20

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network, network_report
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Node, Nodes, tested_port
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.tcp_probe import REFUSED
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import Blockage

@@ -10,12 +10,13 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import shell_assignments
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import keys_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import text, written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.files import options
 from ansible_collections.spark_ha.standalone.plugins.module_utils.variable_keys import ZOO_CFG_KEYS
 

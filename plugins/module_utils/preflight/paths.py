@@ -11,10 +11,11 @@ from posixpath import normpath
 from typing import Any, cast
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import unit_paths
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import RECOVERY_MARKER, Use, below
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import texts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import RecoveryState, StorageFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import (
     AccountPaths,

@@ -12,6 +12,7 @@ from itertools import chain
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
     accounts,
@@ -43,7 +44,6 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
     Inventory,
     Problem,
     meant_by,
-    name_list,
     show,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.values import check_values

@@ -6,9 +6,10 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import runtimes
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.survey import PYTHON_LINK
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, Requirements
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult, ProbesByHost
 

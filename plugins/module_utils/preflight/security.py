@@ -5,10 +5,11 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import web_logins
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.lines import VERSION
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import ANY_QUEUE, folded

@@ -8,10 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import property_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import applications
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.security_probe import fingerprint
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost, SecurityFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, SecurityRequest

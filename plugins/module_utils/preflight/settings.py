@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import (
     as_variables,
     key_values,
@@ -21,7 +22,6 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
     Inventory,
     Problem,
     meant_by,
-    name_list,
     show,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.owned import ZOO_CFG, mapping

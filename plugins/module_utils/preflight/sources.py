@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError, parse_checksum
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import PYTHONS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_list
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, name_list, show
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
 
 #: Maps a variable to the variable that selects the source, and to the sources that use it.
 OF_SOURCE = {

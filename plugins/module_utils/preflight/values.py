@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import option_values
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_dict, as_float, as_int, as_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import reachability, unused
@@ -14,7 +15,6 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
     Inventory,
     Problem,
     meant_by,
-    name_list,
     nearest,
     show,
 )

@@ -16,6 +16,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+
 MIN_ID, MAX_ID = 1, 255  # The server id is the top byte of a session id (org.apache.zookeeper.server.quorum.QuorumPeer).
 SERVING = ("leader", "standalone", "follower", "observer", "read-only")
 
@@ -32,12 +34,6 @@ def parse_servers(zoo_cfg: str) -> dict[int, str]:
         if match:
             servers[int(match[1])] = ":".join(match[2].split(";")[0].split(":")[:3])
     return servers
-
-
-def name_list(names: Iterable[str]) -> str:
-    """Join names as 'h1', 'h1 and h2' or 'h1, h2 and h3'."""
-    *first, last = names
-    return f"{', '.join(first)} and {last}" if first else last
 
 
 def is_id(number: int) -> bool:
