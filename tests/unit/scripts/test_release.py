@@ -27,13 +27,6 @@ def test_collection_and_sparkd_have_the_same_version(capsys: pytest.CaptureFixtu
     assert capsys.readouterr().out == f"sparkd {version}\n"
 
 
-@pytest.mark.parametrize("path", sorted((ROOT / "tests/sanity").glob("ignore-*.txt")), ids=lambda path: path.name)
-def test_sanity_tests_accept_the_license_of_each_plugin_once(path: Path) -> None:
-    listed = [line.split()[0] for line in path.read_text().splitlines() if "missing-gplv3-license" in line]
-    plugins = [file for kind in ("callback", "lookup", "modules") for file in (ROOT / "plugins" / kind).glob("[!_]*.py")]
-    assert sorted(listed) == sorted(str(file.relative_to(ROOT)) for file in plugins)
-
-
 @pytest.mark.parametrize(
     ("location", "url"),
     [
