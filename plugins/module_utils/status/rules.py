@@ -14,6 +14,7 @@ docs/reference/status-json.md. If the rule needs new data from the hosts, collec
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.checks import (
@@ -92,4 +93,6 @@ def judge(cluster: Cluster, inventory: Sequence[Host], now_s: float = 0.0, block
     findings = Findings()
     for rule in RULES:
         rule(view, findings)
+    if protection.is_open_by_omission(view):  # The report must not show the URLs and the login of a secure cluster.
+        view = replace(view, cluster=replace(cluster, secure=False))
     return build_report(view, findings)

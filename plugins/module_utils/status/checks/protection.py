@@ -82,7 +82,7 @@ def check_authorities(view: ClusterView, findings: Findings) -> None:
 
 def check_missing_variable(view: ClusterView, findings: Findings) -> None:
     """Record the first security variable that the run lacks. Probes with the wrong credentials fail, so their findings are removed."""
-    if _is_open_by_omission(view):
+    if is_open_by_omission(view):
         findings.keep_only_lost_hosts()
         message = "cluster_secure is not set, but the deployed cluster is open"
         findings.problems.insert(0, Problem("variable_missing", "", message, security.open_cluster_fix(view.cluster.daemons)))
@@ -101,7 +101,7 @@ def _protections(host: Host) -> list[str]:
     return security.protections((host.probe or {}).get("certificates", ()))
 
 
-def _is_open_by_omission(view: ClusterView) -> bool:
+def is_open_by_omission(view: ClusterView) -> bool:
     """Return whether Spark is deployed, no host is secure, and the run does not set cluster_secure."""
     if not view.cluster.secure or any("cluster_secure" in _protections(host) for host in view.hosts):
         return False
