@@ -104,9 +104,12 @@ def select_layout(cluster: ProbedCluster, hosts: Sequence[layout.Host]) -> Selec
 
 
 def check_choices(cluster: ProbedCluster) -> list[Problem]:
-    """Return the changes that the user has not chosen. They also cause other problems, whose advice would mislead."""
-    facts = cluster.facts_with_masters
-    return [*security_switch.forgotten(cluster.needs, facts), *new_defaults.evaluate(cluster.needs, facts)]
+    """Return the problems that need a decision of the user. They also cause other problems, whose advice would mislead."""
+    return [
+        *releases.check_running(measured_facts(cluster.all_probes), cluster.groups, cluster.run.release),
+        *security_switch.forgotten(cluster.needs, cluster.facts_with_masters),
+        *new_defaults.evaluate(cluster.needs, cluster.facts_with_masters),
+    ]
 
 
 def check(cluster: ProbedCluster, selected: SelectedLayout) -> list[Problem]:
@@ -114,7 +117,6 @@ def check(cluster: ProbedCluster, selected: SelectedLayout) -> list[Problem]:
     needs = cluster.needs
     return [
         *releases.evaluate(cluster.deployments, cluster.run.release, cluster.allows_downgrade),
-        *releases.check_running(measured_facts(cluster.all_probes), cluster.groups, cluster.run.release),
         *measured.judge(needs, cluster.probes, cluster.limits, cluster.spark_lines),
         *system.evaluate(needs, cluster.probes),
         *applications.judge(needs, cluster.probes, cluster.accepts_loss),
