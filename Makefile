@@ -288,7 +288,7 @@ pipeline-soak: tools-check ## Count the rows of a schedule and a stream through 
 
 .PHONY: example-upgrade
 example-upgrade: tools-check ## Upgrade the example inventory of PREVIOUS_RELEASE on a new lab while jobs run (needs root)
-	@$(stage) "Upgrade of the example-" pytest -v -s -x $(slowest) tests/lab/upgrade
+	@$(stage) "Upgrade of the example-" pytest -v -s -x $(slowest) tests/lab/upgrade tests/lab/older_release
 
 .PHONY: new-ubuntu
 new-ubuntu: tools-check ## Deploy the README's inventory to hosts with sudo-rs, a sudo password and a firewall (needs root and micromamba)

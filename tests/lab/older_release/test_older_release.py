@@ -29,7 +29,7 @@ def test_an_older_cluster_is_rejected_while_it_runs_and_deploys_after_a_stop(lab
     installation = lab.on_host(HOST, INSTALLATION)
     assert old_records[job][:2] == ("FINISHED", "ada")
 
-    output = lab.play_verbatim(*DEPLOY, succeeds=False)
+    output = lab.play_verbatim("site.yml", succeeds=False)
     message = " ".join(output.split())
     assert f"spark-worker 0.6.0 on {HOST}; spark-master 0.6.0 on {HOST}" in message
     assert "first upgrade to spark-ha 0.7.0" in message

@@ -124,7 +124,6 @@ def environment_sections(variables: Variables) -> dict[str, dict[str, str]]:
             "SPARK_WORKER_WEBUI_PORT": variables["spark_worker_webui_port"],
             "SPARK_WORKER_DIR": variables["spark_work_dir"],
         },
-        # This is not a property, because an older master that restarts during an upgrade would reject an unknown spark.sparkd.* key.
         "Masters accept only workers that have the cluster secret": {"SPARKD_APACHE_WORKERS": "false" if is_secure(variables) else ""},
         "The log level of sparkd (default: info)": {
             "SPARKD_LOG_LEVEL": {"info": "", "trace": "debug"}.get(level, level) if is_sparkd(variables) else "",
