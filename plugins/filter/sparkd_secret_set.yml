@@ -40,6 +40,6 @@ RETURN:
   _value:
     description:
       - The secrets, the content of the key file (C(rest_keys)), and whether the ZooKeeper secret changes (C(zookeeper_changed)).
-      - The variables that still have an open cluster's secret (C(exposed_variables)), and that cluster's ZooKeeper secret
-        (C(previous_zookeeper)).
+      - Whether an open cluster's secrets are replaced (C(replaces_open_secrets)), the variables that still have such a secret
+        (C(exposed_variables)), and that cluster's ZooKeeper secret (C(previous_zookeeper)).
     type: dict

@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 from certificates import Authority
+from inventories import SMALL_CLUSTER
 from preflight_samples import sample_facts
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.python_packages import launcher
@@ -27,15 +28,7 @@ from sparkd.up import LocalCluster
 ROOT = Path(__file__).resolve().parents[2]
 AWKWARD = """a b'c"d$HOME`id`\\e#;&é"""
 WITHOUT_ARROW = ["spark.sql.execution.pythonUDF.arrow.enabled false", "spark.sql.execution.pythonUDTF.arrow.enabled false"]
-#: Each case turns on the features that it tests.
-SMALL_CLUSTER = {
-    "cluster_secure": False,
-    "spark_auto_size": False,
-    "spark_job_limits": False,
-    "spark_shuffle_service": False,
-    "spark_class_archive": False,
-    "spark_python_packages": [],
-}
+DYNAMIC_ALLOCATION = ["spark.dynamicAllocation.enabled true", "spark.dynamicAllocation.minExecutors 1"]
 CASES: dict[str, dict[str, Any]] = {
     "zookeeper": {},
     "external": {"zookeeper_external": "z1:2181,z2:2181/chroot", "spark_zookeeper_dir": "/other"},
@@ -93,6 +86,8 @@ CASES: dict[str, dict[str, Any]] = {
     },
     "overridden": {
         "spark_daemons": "sparkd",
+        "spark_silence_timeout_s": 5,
+        "spark_short_lease_ms": 3000,
         "spark_defaults": {"spark.sparkd.silenceTimeout": "9s", "spark.sparkd.zookeeper.shortLease": "6s"},
         "__sparkd_secrets": {"rest": "a2V5"},
     },
@@ -315,6 +310,7 @@ def test_special_characters_are_preserved(rendered: Path) -> None:
         "spark.shuffle.io.connectionTimeout 15s",
         "spark.shuffle.io.connectionCreationTimeout 2s",
         *WITHOUT_ARROW,
+        *DYNAMIC_ALLOCATION,
         "spark.y back\\\\slash",
         "spark.flag false",
     ]
@@ -333,6 +329,7 @@ def test_nulls_booleans_and_lists_are_rendered(rendered: Path) -> None:
         "spark.shuffle.io.connectionTimeout 15s",
         "spark.shuffle.io.connectionCreationTimeout 2s",
         *WITHOUT_ARROW,
+        *DYNAMIC_ALLOCATION,
         "spark.b x,y",
         "spark.eventLog.enabled true",
         "spark.deploy.maxDrivers 7",
@@ -380,6 +377,8 @@ def test_spark_defaults_enable_the_shuffle_service_for_applications(rendered: Pa
         "spark.shuffle.service.port 7400",
         "spark.shuffle.service.removeShuffle true",
         *WITHOUT_ARROW,
+        *DYNAMIC_ALLOCATION,
+        "spark.dynamicAllocation.shuffleTracking.enabled false",
         "spark.z 1",
     ]
     assert (rendered / "shuffle.spark-env.sh").read_text().count("spark.shuffle") == 0
@@ -388,6 +387,7 @@ def test_spark_defaults_enable_the_shuffle_service_for_applications(rendered: Pa
         "spark.shuffle.io.connectionTimeout 15s",
         "spark.shuffle.io.connectionCreationTimeout 2s",
         *WITHOUT_ARROW,
+        *DYNAMIC_ALLOCATION,
     ]
 
 
@@ -685,8 +685,8 @@ def test_all_users_jvms_get_the_launch_mechanism_before_the_inventorys_options(r
 
 
 def test_timeouts_for_a_lost_host_that_have_no_effect_are_omitted(rendered: Path) -> None:
-    assert "-Dspark.sparkd.silenceTimeout=5s" in environment(rendered, "sparkd")["SPARK_DAEMON_JAVA_OPTS"]
-    assert "silenceTimeout" not in environment(rendered, "impatient")["SPARK_DAEMON_JAVA_OPTS"]
+    for case in ("sparkd", "impatient"):
+        assert not re.search("silenceTimeout|shortLease", environment(rendered, case)["SPARK_DAEMON_JAVA_OPTS"])
 
 
 def test_explicit_properties_override_the_default_timeouts_for_a_lost_host(rendered: Path) -> None:

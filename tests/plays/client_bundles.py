@@ -32,7 +32,8 @@ def play(root: Path, *arguments: str, **extra: object) -> tuple[int, str]:
     }
     (root / "hosts.json").write_text(json.dumps({"spark_masters": {"hosts": hosts}}))
     paths = dict.fromkeys(("cluster_master_secrets_dir", "cluster_ca_dir", "cluster_access_dir", "cluster_tls_dir"), str(root))
-    given = {"ansible_become": False, "client_name": "ada", "client_dir": str(root / "bundle"), "cluster_secure": False, **paths, **extra}
+    given = {"ansible_become": False, "client_name": "ada", "client_dir": str(root / "bundle"), **paths}
+    given |= {"cluster_secure": False, "certificates_validity_days": 730, **extra}
     code, output = run(root / "hosts.json", ROOT / "playbooks/client.yml", "-e", json.dumps(given), "-v", "--diff", *arguments)
     assert SPARK_SECRET not in output and "PRIVATE KEY" not in output
     return code, " ".join(output.split())

@@ -8,6 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from inventories import SMALL_CLUSTER
 from playing import ROOT, run
 from unreachable import failing_ssh
 
@@ -40,6 +41,7 @@ class Site:
         (path / "sparkd").write_text(f'#!/bin/sh\nexec {sys.executable} -m sparkd.cli "$@"\n')
         (path / "sparkd").chmod(0o755)
         everyone = {
+            **SMALL_CLUSTER,
             "ansible_connection": "local",
             "ansible_become": False,
             "ansible_python_interpreter": sys.executable,
@@ -267,6 +269,6 @@ def test_a_daily_backup_is_read_on_the_controller_or_on_any_master(site: Site, t
 @pytest.mark.parametrize(("options", "days"), [((), 0), (("-e", "backup_keep=14"), 2)])
 def test_with_daily_backups_only_a_scheduled_backup_becomes_old(site: Site, tmp_path: Path, options: tuple[str, ...], days: int) -> None:
     site.hold("FINISHED")
-    code, output = site.play("backup.yml", *options, backup_dir=f"{tmp_path}/backups", cluster_secure=False)
+    code, output = site.play("backup.yml", *options, backup_dir=f"{tmp_path}/backups", spark_backup_timer=True)
     assert code == 0, output
     assert json.loads((tmp_path / "state/sparkd/last-backup.json").read_text())["max_age_s"] == days * 86400

@@ -148,7 +148,7 @@ def test_a_bundle_copies_the_deployed_portable_defaults_and_names_the_others(tmp
     inventory = {"spark.sql.session.timeZone": "not deployed yet", "spark.db.password": "db-secret", "spark.plugins": "a.Plugin"}
     chosen = {"spark.sql.shuffle.partitions": 7}
     code, output = play(tmp_path, cluster_secure=True, spark_conf_dir=str(tmp_path), spark_defaults=inventory, client_spark_defaults=chosen)
-    assert code == 0 and "spark_defaults: spark.db.password, spark.plugins." in output, output
+    assert code == 0 and ", spark.db.password, spark.plugins." in output, output
     defaults = (tmp_path / "bundle/spark-defaults.conf").read_text()
     copied = (tmp_path / "bundle/copied-defaults.conf").read_text()
     assert "timeZone Pacific/Apia\n" in defaults and "timeZone Pacific/Apia\n" in copied

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 from certificates import Authority
+from inventories import SMALL_CLUSTER
 from playing import run
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings
@@ -30,6 +31,7 @@ def install(root: Path, secure: bool, **more: object) -> tuple[int, str]:
         "jar": "cleaner.jar",
     }
     given = {
+        **SMALL_CLUSTER,
         **{"ansible_connection": "local", "ansible_python_interpreter": sys.executable, "ansible_become": False, "java_home": "/java"},
         **{"spark_user": getpass.getuser(), "spark_group": group, "spark_submit_group": group, "cluster_secure": secure},
         **dict.fromkeys(("spark_home", "spark_conf_dir", "spark_state_dir", "cluster_tls_dir"), str(root)),

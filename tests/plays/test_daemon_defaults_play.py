@@ -6,6 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
+from inventories import SMALL_CLUSTER
 from playing import ROOT, run
 from preflight_samples import sample_facts
 
@@ -19,6 +20,7 @@ def test_a_changed_digest_causes_a_warning_but_the_first_digest_does_not(tmp_pat
     dump = {"dump_spark_files": {"dest": f"{tmp_path}/files.json"}, "vars": {"role_path": f"{ROOT}/roles/spark"}}
     (tmp_path / "play.json").write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": [load, dump]}]))
     host = {
+        **SMALL_CLUSTER,
         **{"ansible_connection": "local", "java_home": "/java", "spark_daemons": "apache", "spark_conf_dir": str(tmp_path)},
         "__preflight_host": {"facts": sample_facts(daemons={"spark-master.service": "apache"})},
     }

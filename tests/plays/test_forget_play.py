@@ -3,6 +3,7 @@
 import json
 import sys
 
+from inventories import SMALL_CLUSTER
 from playing import ROOT, run
 
 from sparkd.coordination.zookeeper.snapshot_files import SnapshotFiles, read_record
@@ -20,6 +21,7 @@ def test_only_the_requested_master_is_forgotten(tmp_path):
     program.write_text(f'#!/bin/sh\nPYTHONPATH={ROOT}/daemons exec {sys.executable} -m sparkd.cli "$@"\n')
     program.chmod(0o755)
     variables = {
+        **SMALL_CLUSTER,
         "ansible_connection": "local",
         "ansible_become": False,
         "ansible_python_interpreter": sys.executable,

@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from inventories import SMALL_CLUSTER
 from playing import ROOT, RUNUSER, run
 
 
@@ -28,6 +29,7 @@ def test_event_logs_are_disabled_on_a_host_without_the_shared_directory(tmp_path
     play = {"hosts": "all", "gather_facts": False, "environment": {"PATH": f"{tmp_path}/bin:{os.environ['PATH']}"}}
     (tmp_path / "play.json").write_text(json.dumps([{**play, "roles": ["cluster"], "tasks": [place, show, *server]}]))
     everyone = {
+        **SMALL_CLUSTER,
         **{"ansible_connection": "local", "ansible_python_interpreter": sys.executable, "ansible_become": False},
         **{"spark_user": getpass.getuser(), "spark_group": grp.getgrgid(os.getgid()).gr_name, "spark_history_dir": f"{tmp_path}/shared"},
         **{"java_home": "/java", "spark_rest_enabled": False},

@@ -72,6 +72,7 @@ def test_all_inventory_problems_are_reported_together_and_no_host_is_contacted(t
         {**NOWHERE, "d": {"ansible_host": "192.0.2.4"}, "e": {"ansible_host": "192.0.2.5"}},
         everyone={
             "spark_daemons": "apache",
+            "cluster_secure": False,
             "spark_recovery_mode": "FILESYSTEM",
             "spark_worker_webui_port": 8080,
             "spark_rest_enabled": True,
@@ -195,8 +196,8 @@ def test_a_first_login_without_a_key_explains_how_to_create_one(tmp_path: Path) 
 
 
 def test_a_string_value_matches_the_typed_value_on_other_hosts(tmp_path: Path) -> None:
-    groups = {**LAB, "spark_workers": {"b": {"spark_shuffle_service": "false"}, "c": {"spark_shuffle_port": "7337"}}}
-    code, output = play(tmp_path, groups, NOWHERE, everyone={"zookeeper_external": "nonsense"})
+    groups = {**LAB, "spark_workers": {"b": {"spark_shuffle_service": "true"}, "c": {"spark_shuffle_port": "7337"}}}
+    code, output = play(tmp_path, groups, NOWHERE, everyone={"zookeeper_external": "nonsense", "zookeeper_tls": False})
     assert code != 0
     assert "1 problem in the inventory" in output
 

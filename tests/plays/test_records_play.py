@@ -4,6 +4,7 @@ import json
 
 import pytest
 import yaml
+from inventories import SMALL_CLUSTER
 from playing import ROOT, run
 from preflight_samples import sample_facts
 from preflight_stubs import STUB, VERDICT
@@ -24,6 +25,7 @@ def deploy(tmp_path):
     for host in HOSTS:
         (tmp_path / host / record_file.FILE).parent.mkdir(parents=True)
     variables = {
+        **SMALL_CLUSTER,
         "ansible_ssh_executable": failing_ssh(tmp_path),
         "spark_recovery_mode": "NONE",
         "sample": sample_facts(
@@ -35,6 +37,7 @@ def deploy(tmp_path):
             machine="x86_64",
             sparkd_python="3.11",
             layout={"has_spark": True},
+            security={"services": []},
         ),
     }
     groups = {

@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from inventories import SMALL_CLUSTER
 from playing import run
 from preflight_samples import sample_facts
 
@@ -36,6 +37,7 @@ def test_applications_that_would_lose_executors_are_listed_before_the_change(tmp
     executor = {"version": "spark-4.3.0", "pid": 7, "program": "x", "user": "spark", "application": "app-1", "linked": False}
     master = {"status": "ALIVE", "apps": [{"id": "app-1", "name": "etl", "user": "ann"}]}
     given = {
+        **SMALL_CLUSTER,
         "ansible_connection": "local",
         "ansible_become": False,
         "ansible_python_interpreter": sys.executable,

@@ -8,12 +8,14 @@ from datetime import UTC, datetime
 
 import pytest
 import yaml
+from inventories import SMALL_CLUSTER
 from playing import ROOT, run
 from preflight_samples import sample_facts
 from preflight_stubs import STUB, VERDICT
 from unreachable import failing_ssh
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates import authority
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import CURRENT_DEFAULTS
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="root must own the secrets")
 
@@ -23,7 +25,8 @@ MASTERS = ("a", "b")
 def master_variables(host):
     security = {"services": ["master"], "secure": True, "master_secrets": host}
     system = {"root": True, "systemd": True, "python": [3, 11, 2], "memory_mb": 8192, "cores": 4, "machine": "x86_64"}
-    facts = sample_facts(**system, sparkd_python="3.11", layout={"has_spark": True}, security=security)
+    layout = {"has_spark": True, "defaults_record": CURRENT_DEFAULTS}
+    facts = sample_facts(**system, sparkd_python="3.11", layout=layout, security=security)
     return {"ansible_connection": "local", "sample": facts}
 
 
@@ -33,7 +36,7 @@ def play(root, *arguments):
     (root / "action_plugins/preflight_host.py").write_text(STUB)
     (root / "action_plugins/preflight_verdict.py").write_text(VERDICT)
     masters = {"off": {"ansible_ssh_executable": failing_ssh(root)}} | {host: master_variables(host) for host in MASTERS}
-    variables = {"ansible_python_interpreter": sys.executable, "ansible_become": False, "cluster_secure": True}
+    variables = {**SMALL_CLUSTER, "ansible_python_interpreter": sys.executable, "ansible_become": False, "cluster_secure": True}
     groups = {name: {"hosts": masters} for name in ("spark_masters", "spark_workers", "zookeeper")}
     (root / "hosts.json").write_text(json.dumps({"all": {"vars": variables}, **groups}))
 
@@ -52,7 +55,8 @@ def play(root, *arguments):
 @pytest.fixture
 def hosts(tmp_path):
     ca = authority.generate("current", datetime.now(UTC)).pem
-    files = {"cluster.secret": "c" * 44, "rest.key": "r" * 44, "zookeeper.secret": "z" * 44, "web.pem": ca, "zookeeper.pem": ca}
+    files = {"cluster.secret": "c" * 44, "rest.key": "r" * 44, "zookeeper.secret": "z" * 44, "spark.secret": "s" * 44}
+    files |= {"web.pem": ca, "zookeeper.pem": ca}
     for host in MASTERS:
         (tmp_path / host).mkdir()
         for name, text in files.items():

@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from inventories import SMALL_CLUSTER
 from playing import run
 from polling import until
 
@@ -29,6 +30,7 @@ class ClusterOnHosts(LocalCluster):
 
     def play(self, *arguments, entry_points=("secrets", "rotate")):
         everyone = {
+            **SMALL_CLUSTER,
             "ansible_connection": "local",
             "ansible_python_interpreter": sys.executable,
             "ansible_become": False,

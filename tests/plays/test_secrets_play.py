@@ -237,7 +237,10 @@ def test_a_backup_installs_its_revocations_with_its_key(tmp_path: Path, secure: 
     revoked = Revocation("subject", "{{ 1 / 0 }}", 5)  # Users' text must not be evaluated.
     raws = {("meta", revoked.id): records.encode("meta", revoked.id, 1, encode(revoked))}
     exported = backup.encode(backup.Backup("a" * 32, 1, 1, False, "ZOOKEEPER", raws)).decode()
-    (tmp_path / "backup.json").write_text(backup_file.encode(backup_file.Backup("c", exported, {"rest": "k" * 44, "logins": "olga"})))
+    secrets = {"rest": "k" * 44, "logins": "olga"}
+    (tmp_path / "open.json").write_text(backup_file.encode(backup_file.Backup("c", exported, secrets)))
+    secrets |= {"spark": "s" * 44} if secure else {}
+    (tmp_path / "backup.json").write_text(backup_file.encode(backup_file.Backup("c", exported, secrets)))
     variables = {
         **{"ansible_connection": "local", "ansible_python_interpreter": sys.executable, "ansible_become": False},
         **{"spark_user": "root", "spark_group": "root", "spark_master_user": "root", "spark_state_dir": str(tmp_path)},
@@ -247,6 +250,9 @@ def test_a_backup_installs_its_revocations_with_its_key(tmp_path: Path, secure: 
     (tmp_path / "hosts.json").write_text(json.dumps({"spark_masters": {"hosts": {"m": {}}}}))
     task = {"ansible.builtin.import_role": {"name": "sparkd", "tasks_from": "secrets", "rolespec_validate": False}}
     (tmp_path / "play.yml").write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": [task]}]))
+    if secure:
+        code, output = run(tmp_path / "hosts.json", tmp_path / "play.yml", "-e", json.dumps(variables), "-e", f"@{tmp_path}/open.json")
+        assert code != 0 and "is from an open cluster" in output, output
     for arguments in (["-e", f"@{tmp_path}/backup.json"], []):
         code, output = run(tmp_path / "hosts.json", tmp_path / "play.yml", "-e", json.dumps(variables), *arguments)
         assert code == 0 and (arguments or "changed=0" in output), output

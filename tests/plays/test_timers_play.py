@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 from ansible.parsing.vault import VaultLib, VaultSecret
+from inventories import SMALL_CLUSTER
 from playing import ROOT, run
 
 from sparkd.check import heartbeat
@@ -78,7 +79,7 @@ class Master:
             "sparkd_home": str(self.root),
             "sparkd_secrets_dir": str(self.root),
         }
-        self.write("values.json", json.dumps(paths | variables))
+        self.write("values.json", json.dumps(SMALL_CLUSTER | paths | variables))
         self.write("bin/calls", "")
         arguments = ["-e", f"@{self.root}/values.json", "--vault-password-file", f"{self.root}/password", "--diff", "-vvv", *options]
         code, output = run(self.root / "hosts.json", self.root / "play.yml", *arguments)
@@ -109,7 +110,7 @@ def master(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Master:
 @pytest.mark.gate
 def test_the_timers_of_a_secure_master_are_installed_once_and_removed(master: Master) -> None:
     encrypted = {"__ansible_vault": VaultLib().encrypt(f"{URL}\n", VaultSecret(b"opens it")).decode()}
-    variables: dict[str, object] = {"monitoring_heartbeat_url": encrypted}
+    variables: dict[str, object] = {"cluster_secure": True, "spark_backup_timer": True, "monitoring_heartbeat_url": encrypted}
     assert master.deploy(variables, "--check") == []
     assert not list(master.units.iterdir())
 

@@ -99,4 +99,4 @@ def test_the_deployed_order_replaces_the_inventory_order(tmp_path: Path) -> None
     show = {"ansible.builtin.debug": {"msg": "{{ cluster_master_url }}|{{ cluster_zookeeper_connect }}|{{ cluster_history_url }}"}}
     inventory = {group: {"hosts": {"a": {}, "b": {}}} for group in groups}
     _, output = play(tmp_path, inventory, [{**PLAY, "hosts": "a", "vars": variables, "roles": ["cluster"], "tasks": [show]}])
-    assert "spark://b:7077,a:7077|b:2181,a:2181|http://b:18080" in output, output
+    assert "spark://b:7077,a:7077|b:2181,a:2181|https://b:18080" in output, output

@@ -15,6 +15,7 @@ from unittest.mock import Mock
 import pytest
 import yaml
 from certificates import Authority
+from inventories import SMALL_CLUSTER
 from playing import ROOT, run
 from preflight_samples import sample_facts
 
@@ -100,7 +101,8 @@ def rendered(tmp_path_factory: pytest.TempPathFactory) -> dict[str, dict[str, An
     hosts["users"] |= {"spark_recovery_mode": "ZOOKEEPER", "destroy_confirm": "another"}
     hosts["sparkd"] |= {"spark_job_limits": True, "destroy_confirm": "spark", "destroy_data": True}
     probed = {"facts": sample_facts(storage={"paths": {VARIABLES["spark_recovery_directory"]: {"mount": "/mnt/shared"}}})}
-    shared = {**VARIABLES, "ansible_connection": "local", "__preflight_host": probed, "__zookeeper_state": {"myid": 0, "servers": {}}}
+    shared = {**SMALL_CLUSTER, **VARIABLES, "ansible_connection": "local", "__preflight_host": probed}
+    shared["__zookeeper_state"] = {"myid": 0, "servers": {}}
     shared["ansible_python_interpreter"] = sys.executable
     groups = {group: {"hosts": hosts} for group in ("zookeeper", "spark_masters", "spark_workers", "spark_history")}
     groups["spark_masters"] = {"hosts": {**hosts, "absent": {}}}

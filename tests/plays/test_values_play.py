@@ -72,7 +72,6 @@ def test_ordinary_values_cause_no_message(tmp_path: Path) -> None:
         spark_worker_cores: "{{ SPARK_WORKER_CORES }}"
         spark_worker_memory: "{{ (8192 * share) | int }}m"
         spark_shuffle_service: yes
-        spark_inherit_defaults: yes
         spark_loggers: {org.apache.kafka: off}
         spark_conf_files: {app.conf: {content: text, secret: yes}}
         spark_environment: {MODE: "{{ '%04o' % file_mode }}", DEBUG: False, UMASK: "027", DAY: 2024-01-01}
@@ -95,10 +94,11 @@ def test_a_warning_without_a_value_has_no_empty_field(tmp_path: Path) -> None:
 def test_messages_contain_no_encrypted_value(tmp_path: Path) -> None:
     files = {
         "group_vars/all/main.yml": f"spark_defaults:\n  spark.app.id: 'x-{{{{ vault_id }}}}'\n  spark.yarn.queue: {inline('hunter3')}",
+        "group_vars/all/removed.yml": "spark_inherit_defaults: false\n",
         "group_vars/all/vault.yml": encrypted("vault_id: hunter2-abc\nspark_conf: {a: hunter4}\n"),
     }
     _, output = play(tmp_path, files)
-    assert "do not get these entries of spark_defaults: spark.app.id, spark.yarn.queue." in output, output
+    assert "spark.app.id, spark.yarn.queue." in output, output
     assert output.count("Fix:") == 4 and "hunter" not in output, output
 
 

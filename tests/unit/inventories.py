@@ -29,7 +29,7 @@ LINES = CLUSTER_VARIABLES["cluster_spark_lines"]
 #: The defaults that are not templates.
 CONSTANT = {name: value for name, value in DEFAULTS.items() if not (isinstance(value, str) and "{{" in value)}
 #: Most tests start from an open cluster without optional features, and turn on the feature that they test.
-PLAIN = CONSTANT | {
+SMALL_CLUSTER = {
     "cluster_secure": False,
     "spark_auto_size": False,
     "spark_job_limits": False,
@@ -42,6 +42,7 @@ PLAIN = CONSTANT | {
     "spark_silence_timeout_s": 0,
     "spark_silence_restarts_drivers": False,
 }
+PLAIN = CONSTANT | SMALL_CLUSTER
 #: The features that an inventory with only hosts gets. tests/plays/test_cluster_defaults_play.py compares them with the roles' templates.
 DEFAULT_FEATURES = {
     "spark_daemons": "sparkd",

@@ -13,7 +13,7 @@ _sparkd_given:
   revoked: "{{ __sparkd_backup.access.revoked | default('') }}"
   logins: "{{ __sparkd_backup.access.logins | default('') }}"
 # A switch stops all daemons, and submitted code may have read the old secret.
-_sparkd_rotates_gradually: "{{ groups.switching_security | default([]) | length == 0 }}"
+_sparkd_rotates_gradually: "{{ groups.switching_security | default([]) | length == 0 and not __sparkd_secrets.replaces_open_secrets }}"
 _sparkd_by_master: "{{ dict(__sparkd_master_names | zip(__sparkd_masters)) }}"
 _sparkd_other_hosts: "{{ [] if __sparkd_host is skipped else ansible_play_hosts | reject('in', __sparkd_master_names) }}"
 # The fields of the class Deployed in secret_history.py.

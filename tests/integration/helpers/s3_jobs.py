@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from data_servers import NO_METADATA, ROOT, spark_home, with_upload_dates
+from inventories import SMALL_CLUSTER
 from local_path_jobs import OPTIONS
 
 from sparkd.shared import writes_jar
@@ -29,7 +30,8 @@ def install(root, variables):
     """Install the connectors beside links to a Spark's files, write the configuration, and return the new Spark home."""
     home = root / f"spark-{variables['spark_version']}"
     subprocess.run(["cp", "-rs", spark_home(variables["spark_version"]), home], check=True)
-    variables = variables | {"spark_install_root": str(root), "spark_conf_dir": f"{root}/conf", "spark_daemons": "apache"}
+    variables = SMALL_CLUSTER | variables
+    variables |= {"spark_install_root": str(root), "spark_conf_dir": f"{root}/conf", "spark_daemons": "apache"}
     variables |= {"ansible_connection": "local", "ansible_become": False, "ansible_python_interpreter": sys.executable}
     groups = {name: {"hosts": {"localhost": variables}} for name in ("spark_masters", "spark_history", "zookeeper")}
     (root / "hosts.json").write_text(json.dumps(groups))
