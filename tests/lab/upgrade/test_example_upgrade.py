@@ -19,7 +19,7 @@ UPLOADS = "/var/lib/spark-master/sparkd/uploads"
 SETTINGS = "group_vars/all/main.yml"
 #: Prints the settings in the files of applications, ZooKeeper and systemd, without comments.
 CONFIGURATION = """
-grep -v '^#' /etc/spark/spark-defaults.conf /etc/spark/portable-defaults.conf /etc/zookeeper/zoo.cfg /etc/systemd/system/spark-*.* \
+grep -rv '^#' /etc/spark/spark-defaults.conf /etc/spark/portable-defaults.conf /etc/zookeeper/zoo.cfg /etc/systemd/system/spark-*.* \
   /etc/systemd/system/zookeeper.service
 """
 #: Fails if a daemon started before sparkd was installed.
@@ -34,7 +34,7 @@ def deployed_settings(lab):
     for host in lab.hosts:
         settings[host] = lab.on_host(host, CONFIGURATION).splitlines()
         for daemon, user in (("master", "spark-master"), ("worker", "spark")):
-            keys = json.loads(lab.on_host(host, f"runuser -u {user} -- bash -lc 'sparkd config {daemon} --given --json'"))["keys"]
+            keys = json.loads(lab.on_host(host, f"cd /; runuser -u {user} -- bash -lc 'sparkd config {daemon} --given --json'"))["keys"]
             settings[host, daemon] = {key["key"]: key["value"] for key in keys}
     return settings
 
