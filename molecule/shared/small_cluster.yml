@@ -8,9 +8,14 @@ all:
     spark_job_limits: false
     spark_queues: {}
     spark_shuffle_service: false
+    spark_backup_timer: false
     spark_class_archive: false
     spark_python_packages: []
     # These scenarios count executors, which dynamic allocation would release.
     allocation: {spark.dynamicAllocation.enabled: false}
-    # An Apache master that loses its host is replaced only after this time.
-    zookeeper_session_timeout_max_ms: "{{ 6000 if spark_daemons | default('sparkd') == 'apache' else 12000 }}"
+    # These timeouts are shorter than the defaults for a lost master, and longer for a lost worker on a busy machine.
+    spark_session_timeout_ms: 4000
+    spark_short_lease_ms: 0
+    spark_silence_timeout_s: 0
+    zookeeper_session_timeout_max_ms: 6000
+    zookeeper_leader_timeout_ms: 0
