@@ -71,6 +71,7 @@ down: .venv/spark-ha-stamp ## Remove the lab hosts, but keep the downloads and t
 MINUTES ?= 60
 SEED ?= 1
 KIND ?= sparkd
+soak_daemons = -e "spark_daemons=$(KIND)" $(if $(filter apache,$(KIND)),-e cluster_secure=false)
 
 .PHONY: drills
 drills: .venv/spark-ha-stamp ## Run all failover drills on new lab hosts (hours), or some: make drills KINDS=sparkd TAGS=leader
@@ -84,10 +85,10 @@ drills-quick: .venv/spark-ha-stamp ## Run five drills on the running lab (4 to 1
 soak: .venv/spark-ha-stamp ## Inject random faults into the lab under load: make soak MINUTES=60 SEED=1 KIND=sparkd
 	@case "$(MINUTES)x$(SEED)" in *[!0-9x]* | x* | *x) echo "MINUTES=$(MINUTES) SEED=$(SEED): both values must be whole numbers" >&2; exit 2 ;; esac
 	@case "$(KIND)" in sparkd | apache) ;; *) echo "KIND=$(KIND): the daemon implementation must be sparkd or apache" >&2; exit 2 ;; esac
-	@scripts/lab-security $(INVENTORY) $(if $(filter apache,$(KIND)),0,$(SECURE))
+	@scripts/lab-security $(INVENTORY) $(SECURE)
 	@$(lab_up)
-	@$(stage) "Cluster" $(play) site.yml -e "spark_daemons=$(KIND)"
-	@$(stage) "Soak-" $(play) playbooks/drills/soak.yml -e "spark_daemons=$(KIND)" -e "drill_minutes=$(MINUTES)" -e "drill_seed=$(SEED)"
+	@$(stage) "Cluster" $(play) site.yml $(soak_daemons)
+	@$(stage) "Soak-" $(play) playbooks/drills/soak.yml $(soak_daemons) -e "drill_minutes=$(MINUTES)" -e "drill_seed=$(SEED)"
 
 ##@ Tests before a commit
 

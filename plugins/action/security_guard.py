@@ -14,7 +14,7 @@ from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands impor
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 
 #: This script succeeds if the host has a Spark service of this project, but not the certificate of a secure cluster.
-IS_OPEN = f"""
+OPEN_HOST_SCRIPT = f"""
 test -e /etc/profile.d/spark-ha.sh || exit 1
 grep -qsF /{security.PROTECTIONS["cluster_secure"]} {EXPIRY_FILE} && exit 1
 for unit in {" ".join(security.SPARK_UNITS)}; do test -e /etc/systemd/system/$unit && exit 0; done
@@ -40,6 +40,6 @@ class ActionModule(DocumentedAction):
 
     def _is_open(self) -> bool:
         try:
-            return bool(self._low_level_execute_command(IS_OPEN, sudoable=False)["rc"] == 0)
+            return bool(self._low_level_execute_command(OPEN_HOST_SCRIPT, sudoable=False)["rc"] == 0)
         except AnsibleConnectionFailure:
             return False  # The playbook's own tasks decide whether they can continue without this host.

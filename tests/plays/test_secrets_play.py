@@ -117,6 +117,13 @@ def test_a_secure_cluster_keeps_its_secrets_out_of_the_spark_users_directory(tmp
     assert code != 0 and "must not keep them: sparkd_rest_key." in " ".join(output.split())
     assert not (tmp_path / "m/master").exists()
 
+    # The worker must not record the new secrets' versions, because the next run would then reject the master's secrets as outdated.
+    master_fails = {"ansible.builtin.fail": {}, "when": "inventory_hostname == 'm'"}
+    (tmp_path / "failing.yml").write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": [master_fails, task]}]))
+    code, output = run(tmp_path / "hosts.json", tmp_path / "failing.yml", "-e", json.dumps({**paths, "cluster_secure": True}))
+    assert code != 0 and "All masters have failed" in output, output
+    assert deploy(False) == opened
+
     secure = deploy(True)
     assert {name for name in secure if "/secrets/" in name} == {"w/secrets/cluster.secret", "w/secrets/spark.secret"}
     names = ("cluster.secret", "rest.key", "zookeeper.secret")

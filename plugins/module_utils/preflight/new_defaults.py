@@ -49,21 +49,26 @@ def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
     if any(measured["layout"].get("defaults_record") == CURRENT_DEFAULTS for measured in facts.values()):
         return
     masters = [host for host, measured in facts.items() if measured["layout"]["has_spark"] and "master" in measured["security"]["services"]]
-    if any(_has_other_defaults(needs[host]["new_defaults"], facts[host]["layout"], needs[host]["daemons"]) for host in masters):
+    differences: set[str] = set()
+    for host in masters:
+        differences.update(_differences(needs[host]["new_defaults"], facts[host]["layout"], needs[host]["daemons"]))
+    if differences:
         problem = (
-            'An earlier release deployed this cluster with other defaults than those of cluster_defaults: "0.7", which now apply to every '
-            "cluster. They can change sizes, limits, timeouts and the Spark properties of jobs."
+            'An earlier release deployed this cluster. The defaults of cluster_defaults: "0.7" now apply to every cluster, and would '
+            f"change these settings, possibly among others: {', '.join(sorted(differences))}."
         )
         fix = f"read {CHANGELOG}, and copy the settings that you want to keep. Then run ansible-playbook site.yml -e {VARIABLE}=true"
         yield Problem(tuple(masters), VARIABLE, "false", problem, fix)
 
 
-def _has_other_defaults(wanted: NewDefaultsRequest, deployed: LayoutFacts, daemons: str) -> bool:
-    # Without the line, sparkd lacked the adaptive defaults even if the inventory set every variable.
-    if daemons == "sparkd" and not deployed["has_adaptive_defaults"]:
-        return True
+def _differences(wanted: NewDefaultsRequest, deployed: LayoutFacts, daemons: str) -> list[str]:
+    """Return the settings whose deployed value is not the current default."""
     try:
         recorded = dict(json.loads(deployed["defaults_record"]))
     except (ValueError, TypeError):
-        return True
-    return any(text(recorded.get(name)) != value for name, value in wanted["expected"].items())
+        return ["sizes", "limits", "timeouts", "the Spark properties of jobs"]
+    differences = [name for name, value in wanted["expected"].items() if text(recorded.get(name)) != value]
+    # Without the line, sparkd lacked the adaptive defaults even if the inventory set every variable.
+    if daemons == "sparkd" and not deployed["has_adaptive_defaults"]:
+        differences.append("the defaults that follow a job")
+    return differences

@@ -60,6 +60,7 @@ def request(inventory: Inventory, host: str) -> SecurityRequest:
         "secret": fingerprint(property_line(get("spark_auth_secret") or "")),
         "rotate": "spark" in (as_list(get("sparkd_rotate")) or ()),
         "own_ca": bool(get("certificates_web_ca")),
+        "own_zookeeper_ca": bool(get("certificates_zookeeper_ca")),
         "shared": as_bool(get("spark_shared_secret_enabled", True)) is not False,
         "cipher": str(get("spark_auth_cipher") or "gcm"),
         "daemons": str(get("spark_daemons") or ""),
@@ -185,7 +186,17 @@ def check(switch: Switch, needs: NeedsByHost, facts: FactsByHost, run: Run) -> l
         problem = f"{switch.action} stops and reconfigures all hosts together, but {cause}."
         fix = "run ansible-playbook site.yml without --limit, --tags and --skip-tags. Repair or remove unreachable hosts first."
         return [Problem(tuple(run.absent), switch.variable, switch.value, problem, fix)]
-    return [*_combined(switch, needs, facts), *_running_work(switch, facts, run.accepted), *_left_over(needs, facts)]
+    warnings = [*_exposed_zookeeper_ca(needs, facts), *_left_over(needs, facts)]
+    return [*_combined(switch, needs, facts), *_running_work(switch, facts, run.accepted), *warnings]
+
+
+def _exposed_zookeeper_ca(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+    """Warn about a supplied ZooKeeper CA, which turning security on does not replace."""
+    had_tls = turns_security_on(needs, facts) and any(facts[host]["security"]["zookeeper_tls"] for host in _open_hosts(needs, facts))
+    hosts = tuple(host for host in facts if needs.get(host) and needs[host]["security"]["own_zookeeper_ca"])
+    if had_tls and hosts:
+        problem = "Earlier jobs could read the masters' keys for ZooKeeper, whose certificates stay valid as long as their CA is in use."
+        yield Problem(hosts, "certificates_zookeeper_ca", NOT_SHOWN, problem, "supply a new CA, unless this one is new.", warning=True)
 
 
 def _left_over(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:

@@ -14,7 +14,21 @@
   when: cluster_is_master
   ansible.builtin.include_tasks: masters.yml
 
-- name: Write the secrets
+# Each host records the versions of its secrets. A version that no master has would stop the next run, so the masters come first.
+- name: Write the masters' secrets
+  when: cluster_is_master
+  become: true
+  host_files:
+    files: "{{ _sparkd_secret_files }}"
+  no_log: true
+
+- name: Stop a switch if no master has the new secrets
+  when: __sparkd_secrets.replaces_open_secrets and cluster_masters | intersect(ansible_play_hosts) | length == 0
+  ansible.builtin.fail:
+    msg: All masters have failed, so this host keeps its secrets. Fix the masters' errors above, and run site.yml again.
+
+- name: Write the other hosts' secrets
+  when: not cluster_is_master
   become: true
   host_files:
     files: "{{ _sparkd_secret_files }}"

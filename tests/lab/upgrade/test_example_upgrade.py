@@ -22,6 +22,12 @@ CONFIGURATION = """
 grep -rv '^#' /etc/spark/spark-defaults.conf /etc/spark/portable-defaults.conf /etc/zookeeper/zoo.cfg /etc/systemd/system/spark-*.* \
   /etc/systemd/system/zookeeper.service
 """
+#: Prints a daemon's settings, including those that its unit sets.
+DAEMON_SETTINGS = """
+cd /
+eval export $(systemctl show --property=Environment --value spark-{daemon})
+runuser -u {user} -- bash -lc 'sparkd config {daemon} --given --json'
+"""
 #: Fails if a daemon started before sparkd was installed.
 DAEMONS_ARE_CURRENT = """
 for unit in spark-master spark-worker; do test $(stat -c %Y /run/$unit/started-with) -ge $(stat -c %Y /opt/sparkd/current); done
@@ -34,7 +40,7 @@ def deployed_settings(lab):
     for host in lab.hosts:
         settings[host] = lab.on_host(host, CONFIGURATION).splitlines()
         for daemon, user in (("master", "spark-master"), ("worker", "spark")):
-            keys = json.loads(lab.on_host(host, f"cd /; runuser -u {user} -- bash -lc 'sparkd config {daemon} --given --json'"))["keys"]
+            keys = json.loads(lab.on_host(host, DAEMON_SETTINGS.format(daemon=daemon, user=user)))["keys"]
             settings[host, daemon] = {key["key"]: key["value"] for key in keys}
     return settings
 

@@ -64,7 +64,7 @@ def test_the_playbooks_change_nothing_and_name_both_choices(lab, stream):
     for arguments in (["site.yml"], ["site.yml", *ACCEPT], ["playbooks/stop.yml"], ["playbooks/status.yml"]):
         output = lab.play(*arguments, succeeds=False)
         assert "set cluster_secure: false" in output and "set cluster_secure: true" in output
-    write_settings(lab, changelog_block())
+    write_settings(lab, changelog_block() | {"cluster_secure": False})
     assert "CHANGELOG.md#new-defaults" in lab.play("site.yml", succeeds=False)
     assert {host: lab.on_host(host, SNAPSHOT) for host in lab.hosts} == before
 
@@ -110,7 +110,5 @@ def test_turning_security_on_replaces_the_secrets_and_keeps_the_records(lab, str
     assert rejection.value.status == 403
 
     # A secure cluster needs no line.
-    variables = changelog_block()
-    del variables["cluster_secure"]
-    write_settings(lab, variables)
+    write_settings(lab, changelog_block())
     assert not re.search(r"changed=[1-9]", lab.play("site.yml"))

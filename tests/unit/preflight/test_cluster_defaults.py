@@ -140,6 +140,11 @@ def test_other_deployed_defaults_need_consent(variables, facts):
     assert not needs_consent(variables | {"accept_new_defaults": "true"}, facts)
 
 
+def test_the_problem_names_the_settings_that_differ():
+    facts = {MASTER: master(json.dumps(RECORD_0_7 | {"zookeeper_leader_timeout_ms": 0}))}
+    assert one(list(new_defaults.evaluate(needs({}), facts))).problem.endswith(": zookeeper_leader_timeout_ms.")
+
+
 def test_the_apache_daemons_need_no_adaptive_defaults():
     assert not needs_consent(APACHE, master(json.dumps(RECORD_0_7), adaptive=False))
 

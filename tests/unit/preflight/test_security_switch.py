@@ -198,6 +198,14 @@ def test_turning_users_on_replaces_only_a_generated_web_ca() -> None:
     assert select(old, turns_on=False) == select(old, old["web"]) == old and select(old, new["web"]) == new
 
 
+def test_turning_security_on_warns_about_a_supplied_zookeeper_ca_that_the_open_cluster_used(tmp_path: Path) -> None:
+    needs, facts = cluster(tmp_path, SECURE | {"certificates_zookeeper_ca": "PEM"}, m=OPEN_FILES | MASTER)
+    assert security_switch.check(ON, needs, facts, Run()) == []
+    facts["m"]["security"]["zookeeper_tls"] = True
+    problem = one(security_switch.check(ON, needs, facts, Run()))
+    assert problem.warning and problem.variable == "certificates_zookeeper_ca"
+
+
 @pytest.mark.parametrize(("variable", "value"), [("certificates_web_ca", "PEM"), ("spark_shared_secret_enabled", False)])
 def test_turning_users_on_warns_about_a_supplied_ca_and_about_drivers_without_an_owner(tmp_path: Path, variable: str, value: Any) -> None:
     needs, facts = cluster(tmp_path, USERS | {variable: value}, m=SECURE_FILES | MASTER)

@@ -60,6 +60,7 @@ class SecurityRequest(TypedDict):
     secret: str  # A fingerprint.
     rotate: bool
     own_ca: bool
+    own_zookeeper_ca: bool
     shared: bool
     cipher: str
     daemons: str
