@@ -178,7 +178,7 @@ def test_an_open_cluster_without_the_variable_gets_only_the_choices(unset, load,
     probe = {"master": {"web_url": "https://a:8080", "error": "no TLS"}, "certificates": certificates, "units": units}
     result = judge(SECURE, [Host("a", frozenset({"spark_masters"}), probe, unset=frozenset(unset))])
     problems = result["problems"]
-    assert ("the cluster is open" in render(result)) == needs_choice
+    assert ("the deployed cluster is open" in render(result)) == needs_choice
     assert ([problem["code"] for problem in problems] == ["variable_missing"]) == needs_choice
     assert ("cluster_secure: false" in problems[0]["fix"] and "cluster_secure: true" in problems[0]["fix"]) == needs_choice
 

@@ -25,9 +25,9 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
-from {package}.__main__ import leave, main  # noqa: E402
+from {package}.__main__ import exit_now, main  # noqa: E402
 
-leave(main())
+exit_now(main())
 """
 
 

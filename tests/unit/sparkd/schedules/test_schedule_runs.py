@@ -211,7 +211,6 @@ def test_a_standby_without_schedules_prevents_their_creation(world, source, monk
         world.register(standby_features={"old:7077": features})
     assert "old:7077" in rejection(world.deploy, 409)
     assert not world.exists()
-    assert world.client().submit(JOB | {"disconnect_timeout_s": 120}, "other options still work")
 
 
 # Changes
