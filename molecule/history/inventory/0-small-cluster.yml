@@ -1,1 +1,1 @@
-../../shared/small_cluster.yml
+../../shared/small_cluster/inventory/all.yml

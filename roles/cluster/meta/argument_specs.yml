@@ -76,8 +76,8 @@ argument_specs:
       spark_auto_size:
         description: >-
           Compute each worker's offer, and the default sizes of drivers and executors, from the hosts' cores, memory and services (sparkd
-          only). Explicit values in spark_worker_cores, spark_worker_memory and spark_defaults take precedence. With false, an executor takes
-          all free cores of a worker unless spark.executor.cores is set.
+          only). Explicit values in spark_worker_cores, spark_worker_memory and spark_defaults take precedence. With false, an executor
+          takes all free cores of a worker unless spark.executor.cores is set.
         type: bool
         default: !unsafe "{{ spark_daemons == 'sparkd' }}"
       spark_job_limits:
