@@ -203,12 +203,13 @@ async def test_a_secret_keeps_others_out(shared_ensemble: Ensemble) -> None:
 
 
 async def test_a_retired_secret_loses_access_and_the_records_stay(shared_ensemble: Ensemble, tmp_path: Path) -> None:
-    async with ZookeeperHarness(shared_ensemble, secret="old") as store:
+    async with ZookeeperHarness(shared_ensemble, secret="the-old-zookeeper-secret") as store:
         a = await store.leader("a")
         await a.store("r1", *(("driver", f"d{number}", {"n": number}) for number in range(150)))
         await a.engine.close()
         for name in ("old", "new", "wrong"):
-            (tmp_path / name).write_text(f"{name}\n")
+            (tmp_path / name).write_text(f"the-{name}-zookeeper-secret\n")
+            (tmp_path / name).chmod(0o600)
         (tmp_path / "properties").write_text(
             f"spark.deploy.recoveryMode ZOOKEEPER\nspark.deploy.zookeeper.url {shared_ensemble.connect}\n"
             f"spark.deploy.zookeeper.dir {store.directory}\nspark.sparkd.zookeeper.secretFile {tmp_path}/new\n"
@@ -226,7 +227,7 @@ async def test_a_retired_secret_loses_access_and_the_records_stay(shared_ensembl
         for path in ("", "/records", "/records/driver", "/records/driver/d149", "/election", "/cluster", "/commit", "/set-aside"):
             with pytest.raises(NoAuthError):
                 await asyncio.to_thread(store.admin.get, store.directory + path)
-        store.secret = "new"
+        store.secret = "the-new-zookeeper-secret"
         b = await store.leader("b")
         assert len((await b.engine.load()).records) == 150
 
