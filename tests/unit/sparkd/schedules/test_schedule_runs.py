@@ -211,6 +211,9 @@ def test_a_standby_without_schedules_prevents_their_creation(world, source, monk
         world.register(standby_features={"old:7077": features})
     assert "old:7077" in rejection(world.deploy, 409)
     assert not world.exists()
+    # Such a standby is older than 0.7.0, so the leader also rejects the options of a job.
+    with_option = JOB | {"disconnect_timeout_s": 120}
+    assert "would ignore timeout_s, disconnect_timeout_s" in rejection(lambda: world.client().submit(with_option, "request"), 409)
 
 
 # Changes
