@@ -44,9 +44,11 @@ def certificate_authorities(
     by_kind = dict.fromkeys(supplied, hosts)
     # Until a switch, jobs could read keys that these CAs have signed. The switch stops all services that use the CAs.
     exposed = {"web": turns_users_on, "zookeeper": turns_security_on}
-    for kind in filter(exposed.get, supplied):
+    exposed_kinds = [kind for kind in supplied if exposed.get(kind)]
+    for kind in exposed_kinds:
         by_kind[kind] = [replace(host, running=False) for host in hosts]
-        rotate = rotate if supplied[kind] else [*rotate, f"{kind}_ca"]
+        if not supplied[kind]:
+            rotate = [*rotate, f"{kind}_ca"]
     try:
         now = datetime.now(UTC)
         texts = {kind: selection.select(kind, str(text or ""), by_kind[kind], rotate, cluster_name, now) for kind, text in supplied.items()}

@@ -39,7 +39,9 @@ def request(inventory: Inventory, host: str) -> NewDefaultsRequest:
     explicit = {*inventory.given[host], *recommended.explicit_properties(variables)}
     settings = {name: variables[name] for name in COMPARED_VARIABLES if name in variables} | recommended.spark_defaults(variables)
     expected = {name: text(value) for name, value in settings.items() if name not in explicit}
-    return NewDefaultsRequest(accepted=bool(as_bool(variables.get(VARIABLE))), expected=expected | {"spark_inherit_defaults": "true"})
+    # The variable no longer exists, but the record shows whether jobs already inherited the cluster's properties.
+    expected["spark_inherit_defaults"] = "true"
+    return NewDefaultsRequest(accepted=bool(as_bool(variables.get(VARIABLE))), expected=expected)
 
 
 def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
