@@ -157,7 +157,7 @@ zookeeper:
   - paths: [/opt/spark-ha/zookeeper-leader-timeout.jar]
     note: "Only with `zookeeper_leader_timeout_ms`."
     task: configure.yml
-    from: [roles/zookeeper/files/jvm/LeaderTimeoutAgent.java]
+    from: [jvm/zookeeper-agent/sparkha/LeaderTimeoutAgent.java]
   - paths: [/etc/zookeeper/secrets.opts]
     task: configure.yml
     from: [roles/zookeeper/vars/main.yml:_zookeeper_options]
@@ -224,7 +224,7 @@ spark_shuffle:
     from: [templates/systemd/spark-shuffle.service.j2]
   - paths: [/etc/spark/PerAppShuffle.java]
     task: configure.yml
-    from: [roles/spark_shuffle/files/PerAppShuffle.java]
+    from: [jvm/shuffle/PerAppShuffle.java]
   - paths: [/var/lib/spark/shuffle-secrets/]
     task: configure.yml
     from: [roles/spark_shuffle/tasks/configure.yml]
@@ -264,7 +264,7 @@ spark_connect:
     from: [plugins/action/connect_server.py]
   - paths: [/opt/spark-ha/connect-cache-cleaner.jar]
     task: main.yml
-    from: [roles/spark_connect/files/jvm/CacheCleaner.java]
+    from: [jvm/connect/sparkha/CacheCleaner.java]
 
 add_workers:
   - paths: [/etc/spark/workers]

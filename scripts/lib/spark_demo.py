@@ -44,7 +44,7 @@ SPARK_PROPERTIES = {
 def provide_spark(report: StepPrinter) -> Path:
     """Return the Spark installation, after downloading it if necessary. Raises Failure."""
     report("preparing Spark; without SPARK_HOME, the first run downloads it into the cache")
-    command = [sys.executable, str(ROOT / "scripts/spark-homes"), "--default"]
+    command = [sys.executable, str(ROOT / "scripts/spark-homes"), "--path"]
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
         while True:
             try:

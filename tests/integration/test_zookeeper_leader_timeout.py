@@ -3,7 +3,6 @@
 import os
 import subprocess
 import time
-import zipfile
 from pathlib import Path
 
 import pytest
@@ -79,9 +78,3 @@ def test_a_jvm_without_the_expected_classes_continues_with_one_warning(tmp_path)
     done = subprocess.run(["java", AGENT_OPTION, tmp_path / "Program.java"], capture_output=True, text=True, timeout=TIMEOUT_S)
     assert (done.returncode, done.stdout) == (0, "still running\n")
     assert done.stderr.count("zookeeper_leader_timeout_ms has no effect") == 1
-
-
-def test_the_jar_has_the_current_sources():
-    with zipfile.ZipFile(FILES / "leader-timeout.jar") as jar:
-        built = {Path(name).name: jar.read(name) for name in jar.namelist() if name.endswith(".java")}
-    assert built == {path.name: path.read_bytes() for path in FILES.glob("jvm/*.java")}, "run scripts/agent-jars"

@@ -1,6 +1,6 @@
 """Add the jar that protects writes to a shared directory to the class path of Spark's JVMs. No I/O.
 
-The jar activates itself, so no Spark property names its classes. See processes/launching/jvm/writes/Activation.java. It is passed in
+The jar activates itself, so no Spark property names its classes. See jvm/writes/sparkd/writes/Activation.java. It is passed in
 SPARK_DIST_CLASSPATH, because a job's own --jars and --driver-class-path would replace a property's value.
 """
 

@@ -22,7 +22,7 @@
     files:
       - path: "{{ _spark_shuffle_source }}"
         state: "{{ 'file' if cluster_option.spark_separate_users else 'absent' }}"
-        content: "{{ lookup('ansible.builtin.file', 'PerAppShuffle.java', rstrip=false) }}"
+        content: "{{ lookup('ansible.builtin.file', cluster_templates ~ '/../jvm/shuffle/PerAppShuffle.java', rstrip=false) }}"
       - path: "{{ cluster_shuffle_secrets_dir }}"
         state: "{{ 'directory' if cluster_option.spark_separate_users else 'absent' }}"
         owner: "{{ spark_user }}"

@@ -43,8 +43,8 @@ _zookeeper_agent:
   option_file: /run/zookeeper/agent.opts
   # The unit contains this checksum, so that a new agent restarts the server. A missing watched file would prevent the start.
   sources_checksum: >-
-    {{ lookup('ansible.builtin.file', cluster_templates ~ '/../roles/zookeeper/files/jvm/LeaderTimeoutAgent.java',
-              cluster_templates ~ '/../roles/zookeeper/files/jvm/FollowerTimeout.java') | hash('sha256') }}
+    {{ lookup('ansible.builtin.file', cluster_templates ~ '/../jvm/zookeeper-agent/sparkha/LeaderTimeoutAgent.java',
+              cluster_templates ~ '/../jvm/zookeeper-agent/sparkha/FollowerTimeout.java') | hash('sha256') }}
 _zookeeper_agent_script: >-
   if {java} {option} -version >/dev/null 2>&1; then echo {option};
   else echo Warning: cannot load {jar}, so zookeeper_leader_timeout_ms has no effect. Run site.yml. >&2; fi > {option_file}

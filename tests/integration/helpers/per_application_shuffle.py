@@ -15,7 +15,7 @@ from sparkd.localcluster.spec import free_ports
 from sparkd.rpc.spark.auth_settings import cipher_properties
 from sparkd.settings import SparkAuth
 
-SOURCE = Path(__file__).resolve().parents[3] / "roles/spark_shuffle/files/PerAppShuffle.java"
+SOURCE = Path(__file__).resolve().parents[3] / "jvm/shuffle/PerAppShuffle.java"
 UNIT = SOURCE.parents[3] / "templates/systemd/spark-shuffle.service.j2"
 
 

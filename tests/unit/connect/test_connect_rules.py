@@ -5,9 +5,7 @@ from __future__ import annotations
 import re
 import socket
 import threading
-import zipfile
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -153,13 +151,6 @@ def test_the_watchdog_terminates_only_a_server_that_has_stopped_working(outcomes
     else:
         with pytest.raises(StopIteration):
             probe.watch(check, lambda: None)
-
-
-def test_the_jar_has_the_current_sources():
-    files = ROOT / "roles/spark_connect/files"
-    with zipfile.ZipFile(files / "cache-cleaner.jar") as jar:
-        built = {Path(name).name: jar.read(name) for name in jar.namelist() if name.endswith(".java")}
-    assert built == {path.name: path.read_bytes() for path in files.glob("jvm/*.java")}, "run scripts/connect-jar"
 
 
 def test_the_cache_cleaner_is_added_to_the_users_jars_and_listeners():

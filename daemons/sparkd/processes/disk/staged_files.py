@@ -2,7 +2,7 @@
 
 This code runs under the job's account, because the job controls these records:
   job_files.STAGED  The files with which a driver started.
-  FETCHED           "SIZE MTIME_MS CTIME_MS PATH" for each downloaded file. launching/jvm/FetchedFiles.java writes an executor's record.
+  FETCHED           "SIZE MTIME_MS CTIME_MS PATH" for each downloaded file. FetchedFiles.java writes an executor's record.
                     Stored by 0.6.0 or earlier: entries without CTIME_MS.
   FETCHING          The paths that a starting executor downloads. The executor deletes this record before its first task.
   SCRATCH           The scratch directories that only one executor uses.

@@ -23,7 +23,7 @@ from .staging import JOB_VARIABLE
 
 #: Matches options that enable RPC TLS, which sparkd does not support.
 UNSUPPORTED_OPTIONS = re.compile(r"-D(spark\.ssl\.rpc\.enabled)=\s*true\s*", re.IGNORECASE)
-#: The classes of the directory jvm. Only an executor's own options may name them, because drivers and Apache's workers lack this jar.
+#: The classes of jvm/executor. Only an executor's own options may name them, because drivers and Apache's workers lack this jar.
 JAR = str(Path(__file__).resolve().with_name("sparkd-executor.jar"))
 
 

@@ -1,7 +1,7 @@
 """Puts a driver's uploads, --files and --archives into its working directory.
 
 A driver with uploads runs in the subdirectory `job` of its process directory, so that no name in a project can collide with the logs.
-The executors get the project and its packages from the driver, as entries of spark.archives. jvm/ProjectFiles.java then provides
+The executors get the project and its packages from the driver, as entries of spark.archives. ProjectFiles.java then provides
 the files under the same paths as on the driver.
 """
 

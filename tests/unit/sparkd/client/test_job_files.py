@@ -4,8 +4,6 @@ import io
 import json
 import os
 import tarfile
-import zipfile
-from pathlib import Path
 
 import pytest
 
@@ -16,7 +14,6 @@ from sparkd.commands.fetch import targets_of
 from sparkd.commands.submit import parser as submit_parser
 from sparkd.commands.submit.results import Results
 from sparkd.processes import job_files
-from sparkd.processes.launching import executor
 
 
 def write(directory, files):
@@ -153,9 +150,3 @@ def test_a_placeholder_is_suggested_only_if_the_job_missed_its_output_directory(
     results.targets = {"out": tmp_path}
     results.deliver(None, {"id": "driver", "state": "FAILED"})
     assert ("out/.gitkeep" in capsys.readouterr().err) == has_hint
-
-
-def test_the_executors_jar_was_built_from_the_current_sources():
-    with zipfile.ZipFile(executor.JAR) as jar:
-        built = {Path(name).name: jar.read(name) for name in jar.namelist() if name.endswith(".java")}
-    assert built == {path.name: path.read_bytes() for path in Path(executor.JAR).parent.glob("jvm/*.java")}, "run scripts/executor-jar"

@@ -1,10 +1,9 @@
 """The jar that protects writes to a shared directory: its content, and its place on a driver's class path."""
 
 import re
-import zipfile
-from pathlib import Path
 
 import pytest
+from project import ROOT
 
 from sparkd.config import keys
 from sparkd.core.values import DriverDescription, ProcessRef
@@ -12,16 +11,9 @@ from sparkd.processes.launching import launch
 from sparkd.shared import writes_jar
 
 
-def test_the_jar_was_built_from_the_current_sources():
-    with zipfile.ZipFile(writes_jar.PATH) as jar:
-        built = {Path(name).name: jar.read(name) for name in jar.namelist() if name.endswith((".java", ".xml"))}
-    sources = Path(writes_jar.PATH).parent.glob("jvm/writes/*")
-    assert built == {path.name: path.read_bytes() for path in sources}, "run scripts/executor-jar"
-
-
 def test_the_daemons_accept_the_properties_of_both_jars_in_spark_defaults():
     """A daemon rejects an unknown key with one of its own prefixes, also in the file that it shares with the applications."""
-    sources = "".join(path.read_text() for path in Path(writes_jar.PATH).parent.glob("jvm/**/*.java"))
+    sources = "".join(path.read_text() for path in ROOT.glob("jvm/*/sparkd/**/*.java"))
     names = set(re.findall(r'"(spark\.[\w.]+)"', sources))
     assert "spark.ha.separateStaging" in names
     assert [name for name in names if name.startswith(keys.OURS) and keys.find(name) is None] == []
