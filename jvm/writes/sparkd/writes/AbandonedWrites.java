@@ -7,98 +7,176 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.apache.hadoop.fs.FileUtil;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Removes the staging directories of crashed writes, whose files a reader with a recursive pattern would count as rows.
+ * Removes the remains of crashed writes, and the expired receipts and skipped files of repeated appends.
  *
- * A directory of an earlier attempt of this driver is removed at once. Any other write may still be running, and gets seven days.
+ * The staging directory of an earlier attempt of this driver is removed at once. Any other write may still be running, and gets seven days.
  */
 final class AbandonedWrites {
     private static final Logger LOG = LoggerFactory.getLogger(AbandonedWrites.class);
     private static final long ABANDONED_AFTER_MS = TimeUnit.DAYS.toMillis(7);
-    /** Spark stages a dynamic overwrite in such a directory of the table, and passes that directory to the committer as the output. */
-    private static final String OVERWRITE_PREFIX = ".spark-staging-";
-    /** The worker sets these variables for a driver in cluster mode. */
-    private static final String DRIVER_ID = System.getenv("SPARK_DRIVER_ID");
-    private static final String ATTEMPT = System.getenv("SPARKD_ATTEMPT");
-    private static final boolean HAS_ATTEMPT = DRIVER_ID != null && DRIVER_ID.matches("[\\w.-]+") && isNumber(ATTEMPT);
-    /** An empty file in the staging directory has this prefix and the attempt's number as its name. */
-    private static final String ATTEMPT_PREFIX = "_" + DRIVER_ID + "-attempt-";
+    private static final FileTime NEVER = FileTime.fromMillis(Long.MIN_VALUE);
 
     private AbandonedWrites() {}
 
-    /** Marks a staging directory as this attempt's. */
-    static void recordAttempt(Path staging) throws IOException {
-        if (HAS_ATTEMPT) {
-            Files.write(staging.resolve(ATTEMPT_PREFIX + ATTEMPT), new byte[0]);
+    /** Returns the table of a committer's output. Spark stages some writes itself, in a directory of the table. */
+    static Path tableOf(Path output) {
+        Path sparkStaging = findSparkStaging(output);
+        return sparkStaging == null ? output : sparkStaging.getParent();
+    }
+
+    /** A dynamic overwrite's output is Spark's staging directory. A Hive table's output is a subdirectory of it. */
+    private static Path findSparkStaging(Path output) {
+        if (Names.isSparkStaging(output)) {
+            return output;
+        }
+        return output.getParent() != null && Names.isSparkStaging(output.getParent()) ? output.getParent() : null;
+    }
+
+    /** Marks a staging directory, and Spark's staging directory around it, as this attempt's. */
+    static void recordAttempt(Path staging, Attempt attempt) throws IOException {
+        if (attempt.number == 0) {
+            return;
+        }
+        Files.write(staging.resolve("_" + attempt.name()), new byte[0]);
+        Path sparkStaging = findSparkStaging(staging.getParent());
+        if (sparkStaging != null) {
+            Files.write(sparkStaging.resolve("_" + attempt.name()), new byte[0]);
         }
     }
 
-    /** Removes the abandoned directories of a table. `now` is a recent time of the file server's clock. Never fails. */
-    static void removeFrom(Path output, FileTime now) {
-        boolean isDynamicOverwrite = String.valueOf(output.getFileName()).startsWith(OVERWRITE_PREFIX);
-        Path table = isDynamicOverwrite ? output.getParent() : output;
-        Path temporary = table.resolve(Staging.TEMPORARY);
-        FileTime cutoff = FileTime.fromMillis(now.toMillis() - ABANDONED_AFTER_MS);
+    /** Removes the mark from Spark's staging directory, because a later attempt must not interrupt Spark's commit. Never fails. */
+    static void forgetAttempt(Path output, Attempt attempt) {
+        Path sparkStaging = findSparkStaging(output);
+        if (sparkStaging != null) {
+            sparkStaging.resolve("_" + attempt.name()).toFile().delete();
+        }
+    }
+
+    /** Removes all that is abandoned or expired in a table. `now` is a recent time of the file server's clock. Never fails. */
+    static void removeFrom(Path output, FileTime now, Attempt attempt) {
+        remove(tableOf(output), FileTime.fromMillis(now.toMillis() - ABANDONED_AFTER_MS), attempt);
+    }
+
+    /**
+     * Prepares an output for Spark's check of its existence, which would take the remains of a crashed write for committed rows.
+     * Removes the output if it has only the remains of this driver. Throws an exception if it has other remains.
+     */
+    static void requireNoRemains(Path output, Attempt attempt) throws IOException {
+        if (!Files.isDirectory(output) || !Files.isReadable(output)) {
+            return;
+        }
+        List<Path> entries = LocalFiles.list(output, "*");
+        List<Path> interrupted = entries.stream().filter(Names::isCommitting).collect(Collectors.toList());
+        if (!interrupted.isEmpty()) {
+            throw new IOException("The commit of a write to " + output + " is incomplete, as " + interrupted.get(0) + " shows, so rows may "
+                    + "be missing there. If no other job writes there, repeat the write in the mode overwrite, or delete " + output + ".");
+        }
+        if (entries.isEmpty() || !entries.stream().allMatch(Names::isUncommitted)) {
+            return;
+        }
+        remove(output, NEVER, attempt);
+        if (!LocalFiles.list(output, "*").isEmpty()) {
+            throw new IOException(output + " has no committed rows, but only the staged files of another write, which is still running or "
+                    + "was killed. If no other job writes there, delete " + output + ", and run this job again.");
+        }
+        LocalFiles.removeIfEmpty(output);
+    }
+
+    /** Removes the staging directories of this driver's earlier attempts. Never fails. */
+    static void removeEarlierAttempts(Path table, Attempt attempt) {
+        remove(table, NEVER, attempt);
+    }
+
+    private static void remove(Path table, FileTime cutoff, Attempt attempt) {
+        Path temporary = table.resolve(Names.TEMPORARY);
         try {
-            List<Path> candidates = Staging.list(table, "{" + Staging.COMMITTING_PREFIX + "," + OVERWRITE_PREFIX + "}*");
-            if (Files.isDirectory(temporary, LinkOption.NOFOLLOW_LINKS)) {
-                candidates.addAll(Staging.list(temporary, "[0-9]*"));
+            List<Path> entries = LocalFiles.list(table, "[._]*");
+            if (LocalFiles.isDirectory(temporary)) {
+                entries.addAll(LocalFiles.list(temporary, "[0-9]*"));
             }
-            for (Path candidate : candidates) {
-                removeIfAbandoned(candidate, cutoff);
+            for (Path entry : entries) {
+                removeIfAbandoned(entry, cutoff, attempt);
             }
-            temporary.toFile().delete(); // This fails if another write uses the directory.
+            LocalFiles.removeIfEmpty(temporary);
         } catch (IOException error) {
             LOG.info("Cannot list the staging directories in {}: {}", table, error.toString());
         }
     }
 
-    private static void removeIfAbandoned(Path staging, FileTime cutoff) {
+    private static void removeIfAbandoned(Path entry, FileTime cutoff, Attempt attempt) {
         try {
-            boolean isDirectory = Files.isDirectory(staging, LinkOption.NOFOLLOW_LINKS);
-            if (isDirectory && (isOfEarlierAttempt(staging) || !hasChangedSince(staging, cutoff))) {
-                // If the write is still running, its commit must fail even while this removal is incomplete.
-                Files.deleteIfExists(staging.resolve(Staging.SUCCESS));
-                FileUtil.fullyDelete(staging.toFile());
+            if (isAbandoned(entry, cutoff, attempt)) {
+                removeEntry(entry);
             }
         } catch (IOException error) {
-            LOG.info("Cannot remove the staging directory {}: {}", staging, error.toString());
+            LOG.info("Cannot remove {}: {}", entry, error.toString());
         }
     }
 
-    private static boolean isOfEarlierAttempt(Path staging) throws IOException {
-        // An earlier attempt may still be running, and an interrupted commit would publish a part of its rows.
-        if (!HAS_ATTEMPT || staging.getFileName().toString().startsWith(Staging.COMMITTING_PREFIX)) {
+    private static boolean isAbandoned(Path entry, FileTime cutoff, Attempt attempt) throws IOException {
+        String name = Names.of(entry);
+        if (Receipt.isReceipt(entry)) {
+            return !attempt.isOfSameDriver(Receipt.attemptOf(entry)) && !hasChangedSince(entry, cutoff);
+        }
+        if (Names.isClaim(entry) || Names.isCommitting(entry) || name.matches(Names.SKIPPED_PREFIX + "\\d+-\\d+")) {
+            return !hasChangedSince(entry, cutoff);
+        }
+        if (Files.isSymbolicLink(entry)) {
+            // A write removes its link before it renames its directory.
+            return name.matches("\\d+") && Files.notExists(entry);
+        }
+        boolean isStaging = name.matches("(" + Names.STAGING_PREFIX + ")?\\d+") || Names.isSparkStaging(entry);
+        if (!isStaging || !LocalFiles.isDirectory(entry)) {
             return false;
         }
-        for (Path mark : Staging.list(staging, ATTEMPT_PREFIX + "*")) {
-            String number = mark.getFileName().toString().substring(ATTEMPT_PREFIX.length());
-            if (isNumber(number) && Integer.parseInt(number) < Integer.parseInt(ATTEMPT)) {
-                return true;
-            }
-        }
-        return false;
+        return isRecreatedByTask(entry) || isOfEarlierAttempt(entry, attempt) || !hasChangedSince(entry, cutoff);
     }
 
-    private static boolean isNumber(String text) {
-        return text != null && text.matches("\\d{1,9}");
+    /** A task that is still running recreates the directory of an aborted write. No commit accepts that directory. */
+    private static boolean isRecreatedByTask(Path staging) {
+        String name = Names.of(staging);
+        boolean isProtectedWrite = name.matches("\\d{1,10}") && Long.parseLong(name) >= Staging.SMALLEST_NUMBER;
+        return isProtectedWrite && Files.notExists(staging.resolve(Names.SUCCESS));
+    }
+
+    private static boolean isOfEarlierAttempt(Path staging, Attempt attempt) throws IOException {
+        return LocalFiles.list(staging, "_*").stream().anyMatch(mark -> attempt.isLaterThan(Names.of(mark).substring(1)));
     }
 
     private static boolean hasChangedSince(Path path, FileTime cutoff) throws IOException {
         if (Files.getLastModifiedTime(path, LinkOption.NOFOLLOW_LINKS).compareTo(cutoff) > 0) {
             return true;
         }
-        if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
-            for (Path child : Staging.list(path, "*")) {
+        if (LocalFiles.isDirectory(path)) {
+            for (Path child : LocalFiles.list(path, "*")) {
                 if (hasChangedSince(child, cutoff)) {
                     return true;
                 }
             }
         }
         return false;
+    }
+
+    private static void removeEntry(Path entry) throws IOException {
+        if (LocalFiles.isDirectory(entry)) {
+            // If the write is still running, its commit must fail even while this removal is incomplete.
+            for (Path path : LocalFiles.listTree(entry, path -> Names.of(path).startsWith("task_"))) {
+                if (Names.of(path).equals(Names.SUCCESS)) {
+                    Files.deleteIfExists(path);
+                }
+            }
+        }
+        FileUtil.fullyDelete(entry.toFile());
+        String number = Names.of(entry).replaceFirst("^" + Names.STAGING_PREFIX, "");
+        if (number.matches("\\d+")) {
+            Path table = Names.of(entry).equals(number) ? entry.getParent().getParent() : entry.getParent();
+            Files.deleteIfExists(table.resolve(Names.CLAIM_PREFIX + number));
+        }
     }
 }

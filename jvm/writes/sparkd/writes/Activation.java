@@ -3,7 +3,6 @@ package sparkd.writes;
 import java.util.Objects;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FilterFileSystem;
-import org.apache.spark.SparkEnv;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,13 +38,6 @@ public class Activation extends FilterFileSystem {
     private static void activate(String name, Class<?> implementation) {
         System.setProperty("sparkd.writes." + name, implementation.getName());
         Configuration.addDefaultResource("sparkd/writes/" + name + ".xml");
-    }
-
-    /** Returns whether a Spark property has its default value, true. Spark copies a SQL session's properties into `conf`. */
-    static boolean isEnabled(String key, Configuration conf) {
-        SparkEnv env = SparkEnv.get();
-        String applicationValue = env == null ? "true" : env.conf().get(key, "true");
-        return !conf.get(key, applicationValue).trim().equalsIgnoreCase("false");
     }
 
     @Override

@@ -32,7 +32,7 @@ public class ExclusiveLocalFs extends ChecksumFs {
 
     public ExclusiveLocalFs(URI uri, Configuration conf) throws IOException, URISyntaxException {
         super(stockRawFs(uri, conf));
-        isEnabled = Activation.isEnabled(KEY, conf);
+        isEnabled = Switches.isEnabled(KEY, conf);
     }
 
     /** Returns Hadoop's RawLocalFs, which has no public constructor. */
@@ -77,7 +77,8 @@ public class ExclusiveLocalFs extends ChecksumFs {
                 throw error;
             }
             if (Files.isWritable(target.getParent()) && !HAS_WARNED.getAndSet(true)) {
-                LOG.warn("{} has no hard links, so two writers can commit the same version: {}", target.getParent(), error.toString());
+                String risk = " has no hard links, so two writers can commit the same version: ";
+                Attempt.CURRENT.notices.warn(target.getParent() + risk + error);
             }
             return false;
         }

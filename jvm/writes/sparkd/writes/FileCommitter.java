@@ -20,9 +20,8 @@ public class FileCommitter extends FileOutputCommitter {
 
     @Override
     public void setupJob(JobContext context) throws IOException {
-        if (Staging.appliesTo(getOutputPath(), context.getConfiguration())) {
-            staging = Staging.create(getOutputPath(), context.getConfiguration());
-        } else {
+        staging = Staging.startIfApplicable(getOutputPath(), context.getConfiguration());
+        if (staging == null) {
             super.setupJob(context);
         }
     }
@@ -39,7 +38,7 @@ public class FileCommitter extends FileOutputCommitter {
     @Override
     public void abortJob(JobContext context, JobStatus.State state) throws IOException {
         if (staging != null) {
-            staging.remove();
+            staging.abort();
         } else {
             super.abortJob(context, state);
         }

@@ -24,9 +24,8 @@ public class ParquetCommitter extends ParquetOutputCommitter {
         Configuration conf = context.getConfiguration();
         // An executor may lack this class.
         conf.set(TASK_COMMITTER_KEY, ParquetOutputCommitter.class.getName());
-        if (Staging.appliesTo(getOutputPath(), conf)) {
-            staging = Staging.create(getOutputPath(), conf);
-        } else {
+        staging = Staging.startIfApplicable(getOutputPath(), conf);
+        if (staging == null) {
             super.setupJob(context);
         }
     }
@@ -44,7 +43,7 @@ public class ParquetCommitter extends ParquetOutputCommitter {
     @Override
     public void abortJob(JobContext context, JobStatus.State state) throws IOException {
         if (staging != null) {
-            staging.remove();
+            staging.abort();
         } else {
             super.abortJob(context, state);
         }

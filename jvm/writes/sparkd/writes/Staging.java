@@ -1,208 +1,186 @@
 package sparkd.writes;
 
-import java.io.File;
 import java.io.IOException;
-import java.io.InterruptedIOException;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
-import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.FileUtil;
-import org.apache.hadoop.fs.LocalFileSystem;
 import org.apache.hadoop.mapreduce.MRJobConfig;
 import org.apache.hadoop.mapreduce.lib.output.FileOutputCommitter;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The staging directory of one DataFrame write, as the driver uses it.
+ * The driver's steps of one DataFrame write to a file: path.
  *
  * Hadoop stages tasks in OUTPUT/_temporary/NUMBER, and Spark always uses the number 0. A commit then publishes the tasks of crashed and
  * overlapping writes too, and deletes all of _temporary. This class gives each write its own number, which the stock committers in the
  * tasks read from the job's configuration.
  */
 final class Staging {
+    static final String KEY = "spark.ha.separateStaging";
+    /** The numbers of other writers count their attempts, and are therefore smaller. */
+    static final int SMALLEST_NUMBER = 1000;
     private static final Logger LOG = LoggerFactory.getLogger(Staging.class);
-    private static final String KEY = "spark.ha.separateStaging";
     /** Spark sets this key for DataFrame writes. An RDD write does not send the driver's changes of the configuration to its tasks. */
     private static final String WRITE_ID_KEY = "spark.sql.sources.writeJobUUID";
-    static final String TEMPORARY = FileOutputCommitter.PENDING_DIR_NAME;
-    static final String COMMITTING_PREFIX = TEMPORARY + "-committing-";
-    /** The driver creates this file before the tasks start. A task recreates a deleted staging directory, but not this file. */
-    static final String SUCCESS = FileOutputCommitter.SUCCEEDED_FILE_NAME;
-    /** Another write can remove the empty _temporary, or can have created it without its final permissions. */
-    private static final int CREATE_ATTEMPTS = 5;
-    private static final long CREATE_PAUSE_MS = 100;
-    private static final int PERMISSION_BITS = 07777;
 
     private final Configuration conf;
     private final Path output;
-    private final Path temporary;
-    private final Path directory;
-    /** The directory's name during the commit. It is outside _temporary, which a writer without this class deletes. */
-    private final Path committing;
+    private final Attempt attempt;
+    private final StagingDirectory directory;
+    private final Overwrite overwrite;
+    private final RepeatedAppends appends;
     private IOException creationError;
+    /** Whether the output may have only a part of this write's changes. */
+    private boolean isPartial;
 
-    private Staging(Path output, int number, Configuration conf) {
+    /** Selects the write's number, and records it in the job's configuration. */
+    Staging(FileSystem files, Path output, Configuration conf, WritePlan plan, Attempt attempt) {
+        int number = ThreadLocalRandom.current().nextInt(SMALLEST_NUMBER, Integer.MAX_VALUE);
+        conf.setInt(MRJobConfig.APPLICATION_ATTEMPT_ID, number);
         this.conf = conf;
         this.output = output;
-        this.temporary = output.resolve(TEMPORARY);
-        this.directory = temporary.resolve(String.valueOf(number));
-        this.committing = output.resolve(COMMITTING_PREFIX + number);
+        this.attempt = attempt;
+        this.directory = new StagingDirectory(files, output, number, attempt);
+        this.overwrite = new Overwrite(output, number, plan);
+        this.appends = new RepeatedAppends(output, number, conf, plan, attempt);
     }
 
-    /** Returns whether a write gets its own staging directory. A job's own fs.file.impl may store its files anywhere. */
-    static boolean appliesTo(org.apache.hadoop.fs.Path output, Configuration conf) throws IOException {
+    /** Starts a write. Returns null if the write keeps Hadoop's behavior. */
+    static Staging startIfApplicable(org.apache.hadoop.fs.Path output, Configuration conf) throws IOException {
         boolean isDataFrameWrite = output != null && conf.get(WRITE_ID_KEY) != null;
-        return isDataFrameWrite && output.getFileSystem(conf) instanceof LocalFileSystem && Activation.isEnabled(KEY, conf);
-    }
-
-    /** Creates a staging directory, and records its number in the job's configuration. */
-    static Staging create(org.apache.hadoop.fs.Path output, Configuration conf) throws IOException {
-        File outputFile = ((LocalFileSystem) output.getFileSystem(conf)).pathToFile(output);
-        int number = ThreadLocalRandom.current().nextInt(1, Integer.MAX_VALUE);
-        conf.setInt(MRJobConfig.APPLICATION_ATTEMPT_ID, number);
-        Staging staging = new Staging(outputFile.toPath(), number, conf);
-        try {
-            staging.createWithRetries();
-        } catch (IOException error) {
-            // As with Hadoop's committer, the tasks still start. Their error explains a path that the hosts do not share.
-            LOG.error("Cannot create the staging directory {}: {}", staging.directory, error.toString());
-            staging.creationError = error;
+        if (!isDataFrameWrite || !Switches.isEnabled(KEY, conf)) {
+            return null;
         }
+        FileSystem files = output.getFileSystem(conf);
+        Path localOutput = LocalFiles.fromHadoop(files, output);
+        if (localOutput == null) {
+            return null;
+        }
+        if (tasksPublish(conf)) {
+            Attempt.CURRENT.notices.warn("The write to " + AbandonedWrites.tableOf(localOutput) + " uses the commit algorithm 2, so a "
+                    + "failure publishes a part of its rows, and a retry repeats them. Remove the property "
+                    + FileOutputCommitter.FILEOUTPUTCOMMITTER_ALGORITHM_VERSION + ".");
+        }
+        WritePlan plan = RunningQuery.findWrite(localOutput);
+        Staging staging = new Staging(files, localOutput, conf, plan, Attempt.CURRENT);
+        staging.start(CommitProtocol.takeDeferredDeletions(plan));
         return staging;
     }
 
-    private void createWithRetries() throws IOException {
-        for (int attempt = 1; ; attempt++) {
-            try {
-                createDirectories();
-                return;
-            } catch (IOException error) {
-                if (attempt == CREATE_ATTEMPTS) {
-                    throw error;
-                }
-            }
-            try {
-                Thread.sleep(CREATE_PAUSE_MS);
-            } catch (InterruptedException error) {
-                Thread.currentThread().interrupt();
-                throw new InterruptedIOException();
-            }
-        }
+    /** Returns whether each task publishes its own files, as with Hadoop's commit algorithm 2. */
+    static boolean tasksPublish(Configuration conf) {
+        return conf.getInt(FileOutputCommitter.FILEOUTPUTCOMMITTER_ALGORITHM_VERSION, 1) != 1;
     }
 
-    /** Creates the directories through Hadoop, which applies the job's fs.permissions.umask-mode. */
-    private void createDirectories() throws IOException {
-        FileSystem files = FileSystem.getLocal(conf);
-        boolean hadTemporary = Files.exists(temporary);
-        files.mkdirs(hadoopPath(temporary));
-        if (!hadTemporary) {
-            shareTemporary();
-        }
-        files.create(hadoopPath(directory.resolve(SUCCESS))).close();
-        AbandonedWrites.recordAttempt(directory);
-    }
-
-    /** Lets every account that can write to the output create its staging directory, also after this write has crashed. */
-    private void shareTemporary() {
+    /** Creates the staging directory. The commit will delete the current content of the directories in `replaced`. */
+    void start(List<Path> replaced) throws IOException {
         try {
-            int mode = (int) Files.getAttribute(temporary, "unix:mode") | (int) Files.getAttribute(output, "unix:mode");
-            Files.setAttribute(temporary, "unix:gid", Files.getAttribute(output, "unix:gid"));
-            Files.setAttribute(temporary, "unix:mode", mode & PERMISSION_BITS);
-        } catch (IOException | UnsupportedOperationException error) {
-            LOG.debug("Cannot give {} the permissions of its parent: {}", temporary, error.toString());
+            directory.create();
+        } catch (IOException error) {
+            // As with Hadoop's committer, the tasks still start. Their error explains a path that the hosts do not share.
+            LOG.error("Cannot create the staging directory {}: {}", directory.path, error.toString());
+            creationError = error;
+            return;
+        }
+        try {
+            overwrite.start(directory, replaced);
+        } catch (IOException error) {
+            // Spark does not abort a write whose setup has failed.
+            abort();
+            throw error;
         }
     }
 
-    private static org.apache.hadoop.fs.Path hadoopPath(Path path) {
-        return new org.apache.hadoop.fs.Path("file", null, path.toString());
-    }
-
-    /** Publishes the files of this write's committed tasks. Publishes nothing if another writer has deleted the staging directory. */
+    /** Publishes the files of this write's committed tasks, unless an earlier attempt has published the same rows. */
     void commit() throws IOException {
         if (creationError != null) {
-            throw new IOException("Cannot create the staging directory " + directory + ". Check the permissions there.", creationError);
+            throw new IOException("Cannot create a staging directory in " + output + ". Check the permissions there.", creationError);
         }
-        if (!directory.toFile().renameTo(committing.toFile()) && Files.exists(directory)) {
-            throw new IOException("Cannot rename " + directory + " to " + committing + ". Check the permissions there.");
+        StagedFiles staged = directory.close();
+        overwrite.requireClaim();
+        AbandonedWrites.forgetAttempt(output, attempt);
+        Path skipped = appends.skipIfRepeated(staged);
+        FileTime started;
+        if (skipped == null) {
+            started = directory.beginCommit(staged);
+            publish(staged);
+            publishSuccess(directory.committing);
+            FileUtil.fullyDelete(directory.committing.toFile());
+        } else {
+            started = Files.getLastModifiedTime(skipped);
+            publishSuccess(skipped);
         }
-        Path success = committing.resolve(SUCCESS);
-        if (!Files.exists(success)) {
-            throw new IOException("Another writer has deleted the staging directory " + directory + ", so no rows were published. "
-                    + "The cause can be an overwrite, or a write by a driver without " + KEY + ". Run this write again.");
-        }
-        // The file server's clock decides, because this host's clock may differ.
-        FileTime started = Files.getLastModifiedTime(success);
-        for (Path task : list(committing, "task_*")) {
-            mergeInto(task, output);
-        }
-        if (conf.getBoolean(FileOutputCommitter.SUCCESSFUL_JOB_OUTPUT_DIR_MARKER, true)) {
-            publishSuccess();
-        }
-        remove();
-        AbandonedWrites.removeFrom(output, started);
+        directory.remove();
+        AbandonedWrites.removeFrom(output, started, attempt);
     }
 
-    /** Moves a directory's content. Hadoop's merge would nest a partition's directory if another commit has just created it. */
-    private static void mergeInto(Path source, Path target) throws IOException {
-        for (Path child : list(source, "*")) {
-            Path destination = target.resolve(child.getFileName());
-            if (!Files.isDirectory(child, LinkOption.NOFOLLOW_LINKS)) {
-                Files.move(child, destination, StandardCopyOption.REPLACE_EXISTING);
-            } else if (Files.exists(destination) || !child.toFile().renameTo(destination.toFile())) {
-                createIfMissing(destination);
-                mergeInto(child, destination);
-            }
-        }
-    }
-
-    private static void createIfMissing(Path directory) throws IOException {
+    /** Publishes the new files before it deletes the replaced files, so that a crash loses no row. */
+    private void publish(StagedFiles staged) throws IOException {
+        isPartial = true;
         try {
-            Files.createDirectory(directory);
-        } catch (FileAlreadyExistsException error) {
-            if (!Files.isDirectory(directory)) {
-                throw error;
-            }
+            appends.recordReceipt(staged, directory);
+            overwrite.removeSuccess();
+            staged.publish(output);
+            overwrite.releaseClaim();
+        } catch (IOException error) {
+            rollBack(staged, error);
+            throw new IOException("The commit to " + output + " failed, and published no rows: " + error, error);
         }
+        try {
+            overwrite.deleteReplaced();
+        } catch (IOException error) {
+            throw partialCommit("has the new rows and a part of the replaced rows", error);
+        }
+        isPartial = false;
+    }
+
+    private void rollBack(StagedFiles staged, IOException cause) throws IOException {
+        try {
+            staged.withdraw(output);
+            appends.removeReceipt();
+        } catch (IOException error) {
+            cause.addSuppressed(error);
+            throw partialCommit("may have a part of the write's rows", cause);
+        }
+        isPartial = false;
+    }
+
+    private IOException partialCommit(String state, IOException cause) {
+        return new IOException("The commit failed, and " + output + " " + state + ": " + cause + ". " + directory.committing
+                + " marks the incomplete commit, and has the files that were not published.", cause);
     }
 
     /** Replaces _SUCCESS by a rename, because another account may own that file. The rows are published, so the write must not fail. */
-    private void publishSuccess() {
+    private void publishSuccess(Path staging) {
+        if (!conf.getBoolean(FileOutputCommitter.SUCCESSFUL_JOB_OUTPUT_DIR_MARKER, true)) {
+            return;
+        }
         try {
             // Truncating the empty file sets its modification time to the time of the commit.
-            Files.write(committing.resolve(SUCCESS), new byte[0]);
-            for (Path file : list(committing, "{" + SUCCESS + ",." + SUCCESS + ".crc}")) {
+            Files.write(staging.resolve(Names.SUCCESS), new byte[0]);
+            for (Path file : LocalFiles.list(staging, "{" + Names.SUCCESS + ",." + Names.SUCCESS + ".crc}")) {
                 Files.move(file, output.resolve(file.getFileName()), StandardCopyOption.ATOMIC_MOVE);
             }
         } catch (IOException error) {
-            LOG.warn("Cannot write {}: {}", output.resolve(SUCCESS), error.toString());
+            LOG.warn("Cannot write {}: {}", output.resolve(Names.SUCCESS), error.toString());
         }
     }
 
-    /** Removes this write's directories, and _temporary if no other write uses it. Never fails. */
-    void remove() {
-        FileUtil.fullyDelete(directory.toFile());
-        FileUtil.fullyDelete(committing.toFile());
-        temporary.toFile().delete();
-    }
-
-    static List<Path> list(Path directory, String glob) throws IOException {
-        List<Path> entries = new ArrayList<>();
-        try (DirectoryStream<Path> stream = Files.newDirectoryStream(directory, glob)) {
-            stream.forEach(entries::add);
-        } catch (DirectoryIteratorException error) {
-            throw error.getCause();
+    /** Removes all that this write has created, unless it is the sign of an incomplete commit. Never fails. */
+    void abort() {
+        if (!isPartial) {
+            FileUtil.fullyDelete(directory.committing.toFile());
         }
-        return entries;
+        overwrite.abort();
+        AbandonedWrites.forgetAttempt(output, attempt);
+        directory.remove();
+        directory.removeCreatedDirectories();
     }
 }

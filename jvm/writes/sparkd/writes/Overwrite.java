@@ -1,0 +1,127 @@
+package sparkd.writes;
+
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * The part of a write that replaces a directory's content. It does nothing for an append.
+ *
+ * The commit deletes only the files that existed at the write's start, so a concurrent append keeps its rows. Two overlapping overwrites
+ * would both keep their rows too. Each one therefore creates a claim file and deletes all other claims, and commits only with its claim.
+ */
+final class Overwrite {
+    static final String KEY = "spark.ha.deferOverwrite";
+
+    private final Path output;
+    private final WritePlan plan;
+    /** This is null for an append, and for a write whose plan is unknown. */
+    private final Path claim;
+    /** The paths that the commit deletes, with each directory before its content. */
+    private final List<Path> replaced = new ArrayList<>();
+
+    Overwrite(Path output, int number, WritePlan plan) {
+        this.output = output;
+        this.plan = plan;
+        this.claim = plan == null || plan.isAppend() ? null : plan.target().resolve(Names.CLAIM_PREFIX + number);
+    }
+
+    /** Claims the write's target, and lists the content of the replaced directories. */
+    void start(StagingDirectory staging, List<Path> directories) throws IOException {
+        if (claim != null) {
+            staging.createDirectories(claim.getParent());
+            Files.createFile(claim);
+            // An overwrite that has lost its claim withdraws its files. Any other has published all its files before the listing below.
+            deleteOtherClaims();
+        }
+        for (Path directory : directories) {
+            replaced.add(directory);
+            replaced.addAll(LocalFiles.listTree(directory, Names::isUncommitted));
+        }
+        requireWritable();
+        requireCompleteInput(directories);
+    }
+
+    private void deleteOtherClaims() throws IOException {
+        Path target = claim.getParent();
+        List<Path> paths = LocalFiles.listTree(target, path -> Names.isUncommitted(path) && !Names.isClaim(path));
+        for (Path partition = target; Names.of(partition).contains("="); partition = partition.getParent()) {
+            paths.addAll(LocalFiles.list(partition.getParent(), Names.CLAIM_PREFIX + "*"));
+        }
+        for (Path path : paths) {
+            if (Names.isClaim(path) && !path.equals(claim)) {
+                Files.deleteIfExists(path);
+            }
+        }
+    }
+
+    /** Fails now, because a commit that cannot delete a file would leave both the old and the new rows. */
+    private void requireWritable() throws IOException {
+        for (Path path : replaced) {
+            if (LocalFiles.isDirectory(path) && !Files.isWritable(path)) {
+                throw new AccessDeniedException(path.toString(), null, "the overwrite cannot delete the files in this directory");
+            }
+        }
+    }
+
+    /** Fails a write that reads its own target after an interrupted commit, because it would make the incomplete rows permanent. */
+    private void requireCompleteInput(List<Path> directories) throws IOException {
+        if (directories.isEmpty()) {
+            return;
+        }
+        List<Path> interrupted = LocalFiles.list(output, Names.COMMITTING_PREFIX + "*");
+        replaced.stream().filter(Names::isCommitting).forEach(interrupted::add);
+        if (!interrupted.isEmpty() && (plan == null || plan.inputs().hasFileBelow(directories))) {
+            throw new IOException("This overwrite reads its own target, but the commit of another write to " + output + " is incomplete, "
+                    + "so rows may be missing or repeated there. Write the rows again from their source, or repair the table and delete "
+                    + interrupted.get(0) + ".");
+        }
+    }
+
+    /** Fails if a later overwrite has started. */
+    void requireClaim() throws IOException {
+        if (claim != null && !Files.exists(claim)) {
+            throw superseded();
+        }
+    }
+
+    /** Removes the claim after the new files are published. Fails if a later overwrite has started. */
+    void releaseClaim() throws IOException {
+        if (claim != null && !Files.deleteIfExists(claim)) {
+            throw superseded();
+        }
+    }
+
+    private IOException superseded() {
+        return new IOException("Another overwrite of " + claim.getParent() + " started during this write, so this write is discarded. "
+                + "Run one overwrite at a time, for example with `sparkd submit --exclusive NAME`.");
+    }
+
+    /** Removes a replaced _SUCCESS, which must not exist while the output has both old and new rows. */
+    void removeSuccess() throws IOException {
+        if (replaced.contains(output)) {
+            Files.deleteIfExists(output.resolve(Names.SUCCESS));
+        }
+    }
+
+    void deleteReplaced() throws IOException {
+        for (int index = replaced.size() - 1; index >= 0; index--) {
+            Path path = replaced.get(index);
+            if (LocalFiles.isDirectory(path)) {
+                LocalFiles.removeIfEmpty(path);
+            } else {
+                Files.deleteIfExists(path);
+            }
+        }
+    }
+
+    /** Never fails. */
+    void abort() {
+        if (claim != null) {
+            claim.toFile().delete();
+        }
+    }
+}

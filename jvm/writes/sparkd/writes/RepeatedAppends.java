@@ -1,0 +1,164 @@
+package sparkd.writes;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.apache.hadoop.conf.Configuration;
+
+/**
+ * Keeps one write of a repeated attempt from appending the rows that an earlier attempt has committed.
+ *
+ * The order of the writes proves nothing, because a program may resume with its next input. This class therefore compares the rows.
+ * It never deletes rows, because the program may have consumed their source.
+ */
+final class RepeatedAppends {
+    static final String KEY = "spark.ha.skipRepeatedAppends";
+    /** A notice ends with this text if the table may have repeated rows. */
+    static final String RECIPES = "See \"Write each row once\" in the manual.";
+    private static final String OPT_OUT = "To append regardless of earlier attempts, set " + KEY + "=false.";
+
+    private final Path output;
+    private final WritePlan plan;
+    private final Attempt attempt;
+    private final boolean isEnabled;
+    private final Path receiptPath;
+    private Map<String, Long> sources;
+
+    RepeatedAppends(Path output, int number, Configuration conf, WritePlan plan, Attempt attempt) {
+        this.output = output;
+        this.plan = plan;
+        this.attempt = attempt;
+        this.isEnabled = attempt.isRepeatable && plan != null && plan.isBatch() && !Staging.tasksPublish(conf)
+                && Switches.isEnabled(KEY, conf);
+        this.receiptPath = Receipt.pathOf(output, attempt, number);
+    }
+
+    /**
+     * Moves the staged files away if an earlier attempt has published the same rows, and returns their directory.
+     * Returns null if the files must be published. Throws an exception if publishing them could repeat rows, and skipping could lose rows.
+     */
+    Path skipIfRepeated(StagedFiles staged) throws IOException {
+        if (!isEnabled) {
+            return null;
+        }
+        sources = plan.inputs().sources(attempt);
+        if (!staged.dataNames().isEmpty()) {
+            InputFiles.recordWrite(staged.dataNames().get(0), sources);
+        }
+        if (!plan.isAppend() || attempt.number == 1) {
+            return null;
+        }
+        Set<Path> partitions = EarlierAppend.partitionsOf(staged.dataNames());
+        List<EarlierAppend> candidates = EarlierAppend.load(output, attempt);
+        candidates.removeIf(earlier -> !earlier.sharesPartition(partitions));
+        Rows rows = new Rows(staged.dataFiles(), attempt.startedMs(), System.currentTimeMillis());
+        if (candidates.isEmpty() || rows.count(plan.reader()) == 0) {
+            return null;
+        }
+        return compare(staged, rows, candidates);
+    }
+
+    private Path compare(StagedFiles staged, Rows rows, List<EarlierAppend> candidates) throws IOException {
+        RowReader reader = plan.reader();
+        List<Rows> related = new ArrayList<>();
+        String doubt = null;
+        for (EarlierAppend earlier : candidates) {
+            Rows published = earlier.findPublishedRows();
+            if (published.files.size() < earlier.receipt.files.size()) {
+                doubt = "files that attempt " + earlier.receipt.attempt + " appended there no longer exist";
+            }
+            if (published.files.isEmpty()) {
+                continue;
+            }
+            if (!earlier.receipt.layout.equals(plan.layout())) {
+                doubt = "attempt " + earlier.receipt.attempt + " appended other columns there";
+                continue;
+            }
+            InputFiles.Relation relation = InputFiles.compare(sources, attempt.startedMs(), earlier.receipt);
+            boolean isEqual = earlier.isRepeatedBy(rows, published, reader);
+            if (relation == InputFiles.Relation.OTHER) {
+                if (isEqual) {
+                    doubt = "attempt " + earlier.receipt.attempt + " appended the same rows from other input files";
+                }
+            } else if (relation == InputFiles.Relation.SAME && isEqual) {
+                if (skip(staged, earlier, rows.count(reader))) {
+                    return earlier.skipped;
+                }
+            } else {
+                related.add(published);
+                if (published.count(reader) == rows.count(reader)) {
+                    doubt = "attempt " + earlier.receipt.attempt + " appended as many rows, which may differ only in generated values";
+                }
+            }
+        }
+        requireNoCommonRow(rows, related);
+        if (doubt != null) {
+            attempt.notices.warn("An append of " + rows.count(reader) + " rows to " + output + " may repeat rows, because " + doubt + ". "
+                    + RECIPES);
+        }
+        return null;
+    }
+
+    /** Returns false if another thread or process of this attempt has just repeated the earlier append. */
+    private boolean skip(StagedFiles staged, EarlierAppend earlier, long rows) throws IOException {
+        try {
+            staged.rename(earlier.skipped);
+        } catch (IOException error) {
+            if (Files.exists(earlier.skipped)) {
+                return false;
+            }
+            throw error;
+        }
+        staged.hide();
+        attempt.notices.warn("Skipped an append of " + rows + " rows to " + output + ", because attempt " + earlier.receipt.attempt
+                + " has committed the same rows. The skipped files stay in " + earlier.skipped.getFileName() + " for seven days. "
+                + OPT_OUT);
+        return true;
+    }
+
+    private void requireNoCommonRow(Rows rows, List<Rows> related) throws IOException {
+        // One join covers all earlier appends that have the same ignored columns.
+        Map<Set<Integer>, List<Path>> filesByIgnoredColumns = new HashMap<>();
+        for (Rows published : related) {
+            Set<Integer> ignored = rows.commonLoadTimes(published, plan.reader());
+            filesByIgnoredColumns.computeIfAbsent(ignored, columns -> new ArrayList<>()).addAll(published.files);
+        }
+        for (Map.Entry<Set<Integer>, List<Path>> group : filesByIgnoredColumns.entrySet()) {
+            if (plan.reader().shareRow(rows.files, group.getValue(), group.getKey())) {
+                String message = "An append to " + output + " was not published, because an earlier attempt has appended some of its "
+                        + "rows, but had different rows or input files. The table's hidden files ._*-receipt-* list the earlier files. "
+                        + "Delete those files or remove their rows from the input, and submit the job again. " + OPT_OUT;
+                attempt.notices.preventRetries(message);
+                throw new IOException(message);
+            }
+        }
+    }
+
+    /** Stores the write's receipt. It must be durable before the first file is published. */
+    void recordReceipt(StagedFiles staged, StagingDirectory directory) throws IOException {
+        if (!isEnabled || !plan.isRequestedAsAppend() || staged.dataNames().isEmpty() || attempt.relativeToDriver(output) != null) {
+            return;
+        }
+        Receipt receipt = new Receipt();
+        receipt.attempt = attempt.number;
+        receipt.startedMs = attempt.startedMs();
+        receipt.committedMs = System.currentTimeMillis();
+        receipt.layout = plan.layout();
+        receipt.files = staged.dataNames();
+        receipt.sources = sources;
+        Path draft = directory.committing.resolve("_receipt");
+        directory.createFile(draft);
+        receipt.write(draft, receiptPath);
+    }
+
+    void removeReceipt() throws IOException {
+        if (isEnabled) {
+            Files.deleteIfExists(receiptPath);
+        }
+    }
+}
