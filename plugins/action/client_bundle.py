@@ -104,10 +104,10 @@ class ActionModule(HostAction):
         templates = [*TEMPLATES, *([PROXY_UNIT] if "token" in files and submits else []), *([PYTHON_CHECK] if python.default else [])]
         if python.environment:
             files[REQUIREMENTS] = pythons.requirements_text(python).encode()
-        if adaptive_defaults.PROPERTY in properties:
-            files |= {file: Path(python_site.__file__).with_name(file).read_bytes() for file in SITE_FILES}
         if submits and variables["spark_daemons"] == "sparkd":
             files[writes_jar.NAME] = Path(writes_jar.PATH).read_bytes()
+        if writes_jar.NAME in files or adaptive_defaults.PROPERTY in properties:
+            files |= {file: Path(python_site.__file__).with_name(file).read_bytes() for file in SITE_FILES}
         if variables["cluster_connect"] and (granted.connect if secure else submits):
             templates.append("connect.sh")
             files[CONNECT_ENV] = self.render("client/connect-env.sh.j2", files=list(files)).encode()

@@ -73,6 +73,7 @@ def test_open_bundle(tmp_path: Path) -> None:
     assert code == 0, output
     variables = environment(tmp_path / "bundle")
     assert variables["SPARKD_MASTERS"] == "down:6066,m:6066" and "SPARKD_CA_FILE" not in variables
+    assert {writes_jar.NAME, "sitecustomize.py", "sparkd_pyspark.py"} <= contents(tmp_path / "bundle").keys()
     assert "spark.authenticate" not in (tmp_path / "bundle/spark-defaults.conf").read_text()
 
 

@@ -112,7 +112,7 @@ def _usage_fields(driver: Mapping[str, Any]) -> dict[str, str]:
 
 def _details(row: Mapping[str, Any]) -> str:
     """Format a driver's fields and its state history."""
-    nested = ("story", "usage", "last_application", "executor_failure", "heaps_mb")
+    nested = ("story", "usage", "last_application", "executor_failure", "heaps_mb", "notices", "omitted_notices")
     fields = {name.removesuffix("_ms"): _field(name, value) for name, value in row.items() if name not in nested and value is not None}
     fields |= _usage_fields(row)
     if not row.get("crash_loop"):
@@ -143,6 +143,15 @@ def _stderr_tail(client: Client, driver_id: str) -> tuple[str, str]:
     text = f"Last exception in stderr:\n{found.exception}\n\n" if found.exception else ""
     text += f"End of stderr (`sparkd logs {driver_id}` shows more output):\n{found.tail}"
     return "\n".join(plain(line.expandtabs(4)) for line in text.splitlines()), found.cause
+
+
+def _print_notices(row: Mapping[str, Any]) -> None:
+    """Print the warnings that the driver has reported."""
+    from ..core import diagnosis
+
+    messages = diagnosis.notice_messages(row.get("notices", ()), row.get("omitted_notices", 0))
+    if messages:
+        print("\nWarnings:", *map(plain, messages), sep="\n")
 
 
 def _print_failure(client: Client, row: Mapping[str, Any]) -> None:
@@ -193,6 +202,7 @@ def status(argv: list[str]) -> int:
         from .progress_display import status_fields
 
         print(_details(row if args.no_progress else row | status_fields(client, args.id)), flush=True)
+        _print_notices(row)
         _print_failure(client, row)
     return 0 if not args.wait or row["state"] == "FINISHED" else 1
 

@@ -65,7 +65,7 @@ class Progress:
         self._client, self._id, self._report, self._clock = client, driver_id, report, clock
         self._reason = ""  # The last reported reason, without its details.
         self._warning = ""
-        self._diagnosed: set[str] = set()  # The reported warnings about memory, disk space and checkpoints.
+        self._diagnosed: set[str] = set()  # The reported warnings about memory, disk space and checkpoints, and the driver's notices.
         self._stderr = diagnosis.StderrScanner()
         self._stderr_attempt: int | None = None
         self._interval_s = FIRST_EXPLAIN_S
@@ -103,9 +103,12 @@ class Progress:
             self._report(line)
 
     def show_diagnosis(self, row: Mapping[str, Any]) -> None:
-        """Report a new warning about the driver's heap, a stream's checkpoint or a failed executor."""
+        """Report a new warning about the driver's heap, a stream's checkpoint or a failed executor, and the driver's new notices."""
         self._warn_once(row.get("heap_warning", ""))
         self._warn_once(row.get("checkpoint_warning", ""))
+        omitted = row.get("omitted_notices", 0) if row.get("ended_ms") else 0  # The number can grow until the driver ends.
+        for notice in diagnosis.notice_messages(row.get("notices", ()), omitted):
+            self._warn_once(notice)
         if row.get("state") != "FAILED":  # The closing lines of a failed driver have this message.
             self._warn_once(row.get("executor_failure", ""))
 

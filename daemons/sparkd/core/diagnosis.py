@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from .sizes import MIN_HEAP_MB
@@ -33,8 +33,17 @@ _DISK_ADVICE = "Free space on that host, or move the scratch directories to a la
 _BARRIER = (
     "A barrier stage, as in XGBoost, cannot run with dynamic allocation. Submit the job with --conf spark.dynamicAllocation.enabled=false."
 )
+_EXISTING_OUTPUT = (
+    "The output directory {} already exists, and an RDD write such as saveAsTextFile never replaces a directory. A killed earlier attempt"
+    " or write may have left the directory, which then contains only _temporary, or has no _SUCCESS file. In that case, check that no job"
+    " writes there, delete the directory, and submit the job again. Otherwise, choose another path."
+)
 
 _BARRIER_ERROR = b"Barrier execution mode does not support dynamic resource allocation"
+#: Matches the error of FileOutputFormat.checkOutputSpecs in both of Hadoop's APIs.
+_EXISTING_OUTPUT_ERROR = re.compile(rb"FileAlreadyExistsException: Output directory (?P<path>[^\x00-\x1f\x7f]{1,1000}?) already exists")
+#: Each error that the scanner reports has one of these texts, or follows a line that has one.
+_ERROR_MARKERS = (b"Lost task ", b"OutOfMemoryError", b"FileAlreadyExistsException", _BARRIER_ERROR)
 #: Matches the start of a task's error. With a local master, the executor's id is "driver".
 _LOST_TASK = re.compile(rb"Lost task \S+ in stage \S+ \(TID \d+\) \((?P<host>[\w.:\[\]-]{1,255}) executor (?P<executor>\d+|driver)\): ")
 #: Matches a line that continues a stack trace of Java or Python.
@@ -160,6 +169,14 @@ def combine(executor_failure: str, stderr_cause: str, heaps_mb: Mapping[str, int
     return [message for message in (executor_failure, stderr_cause) if message]
 
 
+def notice_messages(texts: Sequence[str], omitted: int) -> list[str]:
+    """Return a driver's notices, followed by the number of notices that the worker has omitted."""
+    if not omitted:
+        return list(texts)
+    noun = "warning" if omitted == 1 else "warnings"
+    return [*texts, f"The driver has reported {omitted} more {noun}. The driver's stderr has all warnings."]
+
+
 class StderrScanner:
     """Finds the causes that fail a task, a stage or the driver even if no executor exits. `cause` is the latest message, or ""."""
 
@@ -175,7 +192,7 @@ class StderrScanner:
         lines, newline, rest = (self._incomplete_line + data).rpartition(b"\n")
         self._incomplete_line = rest[:LINE_BYTES]
         # Most output has no error, and a search of the whole chunk is much faster than a scan of each line.
-        if newline and (self._task_host or b"Lost task " in lines or b"OutOfMemoryError" in lines or _BARRIER_ERROR in lines):
+        if newline and (self._task_host or any(marker in lines for marker in _ERROR_MARKERS)):
             for line in lines.split(b"\n"):
                 self._scan(line)
 
@@ -188,6 +205,8 @@ class StderrScanner:
             self._task_host = ""
         if _BARRIER_ERROR in line:
             self.cause = _BARRIER
+        elif existing := _EXISTING_OUTPUT_ERROR.search(line):
+            self.cause = _EXISTING_OUTPUT.format(existing["path"].decode(errors="replace"))
         elif self._task_host and b"No space left on device" in line and not _REMOTE_ERROR.search(line):
             self.cause = f"A task on {self._task_host} ran out of disk space for its scratch files or its output. {_DISK_ADVICE}"
         elif self._task_host and _HEAP_ERROR.search(line):

@@ -476,13 +476,17 @@ def _report_exit(cluster: ClusterState, driver: Driver, worker: Worker, process:
     _copy_progress(driver, process)
     if event is not DriverEvent.ERROR:
         backoff.worked(cluster, worker, driver.ref)
-    if event in (DriverEvent.FAILED, DriverEvent.ERROR) and driver.may_retry:
+    is_retry_due = event in (DriverEvent.FAILED, DriverEvent.ERROR) and driver.may_retry
+    final_notice = process.usage.notices.final if process.usage and process.usage.notices else ""
+    if is_retry_due and not final_notice:
         _retry(cluster, driver, now, f"it failed on worker {worker.id}: {process.message}")
         return
     cause = event if process.exit_code is None else f"{event}, exit code {exit_status(process.exit_code)}"
     message = process.message
     if process.over_limit and event is DriverEvent.FAILED:
         message = diagnosis.driver_limit_message(message, driver.description.kind == "command", memory_sizes.of_driver(cluster, driver))
+    if is_retry_due:
+        message = f"{message}; the job is not retried, because a retry cannot help: {final_notice.removesuffix('.')}"
     _end(cluster, driver, event, now, message, cause)
 
 
@@ -623,6 +627,7 @@ def relaunch(
         driver.unstarted = 0
     driver.runs = driver.launched_ms = driver.started_ms = driver.ended_ms = 0
     driver.exit_code = None
+    driver.usage = None
     driver.confirmed = False
     driver.resources = {}
     driver.message = cause

@@ -8,7 +8,7 @@ from dataclasses import replace
 from . import memory_limits
 from .entities import Application, Driver, EndedExecutor, Executor, Worker
 from .state import ClusterState
-from .values import ProcessRef, ProcessReport, Usage
+from .values import Notices, ProcessRef, ProcessReport, Usage
 
 
 def total(usages: Iterable[Usage | None]) -> Usage | None:
@@ -29,6 +29,12 @@ def total(usages: Iterable[Usage | None]) -> Usage | None:
 def of_driver(workers: Mapping[str, Worker], driver: Driver) -> Usage | None:
     """Return the usage of a driver's current or last attempt."""
     return driver.usage or _sample(workers, driver.worker_id, driver.ref)
+
+
+def notices(workers: Mapping[str, Worker], driver: Driver) -> Notices:
+    """Return the notices of a driver's current or last attempt."""
+    usage = of_driver(workers, driver)
+    return usage.notices if usage and usage.notices else Notices()
 
 
 def heap_warning(workers: Mapping[str, Worker], driver: Driver) -> str:

@@ -285,6 +285,7 @@ def _driver_warnings(cluster: Cluster, driver: Driver, now_ms: int) -> Iterator[
         yield "timed out", "The job has exceeded its --timeout."
     yield "unconfirmed attempt", attempts.warning(driver)
     yield "oversized heap", measurements.heap_warning(cluster.workers, driver)
+    yield "driver warning", next(iter(measurements.notices(cluster.workers, driver).texts), "")  # The driver's page has the others.
 
 
 def _application_warnings(cluster: Cluster, application: Application) -> Iterator[tuple[str, str]]:

@@ -31,6 +31,7 @@ def queue_name(cluster: Cluster, entity: Driver | Application) -> str:
 
 def _driver(cluster: Cluster, driver: Driver) -> dict[str, Json]:
     description = driver.description
+    usage = measurements.of_driver(cluster.workers, driver)
     return {
         "id": driver.id,
         "name": description.name,
@@ -39,7 +40,7 @@ def _driver(cluster: Cluster, driver: Driver) -> dict[str, Json]:
         "state": driver.state.value,
         "cores": description.cores,
         "memory": description.memory_mb,
-        "usage": codec.encode(measurements.of_driver(cluster.workers, driver)),
+        "usage": codec.encode(replace(usage, notices=None) if usage and usage.notices else usage),  # Notices are too long for a listing.
         "supervise": description.supervise,
         "crash_loop": in_crash_loop(driver, wall_ms()),
         "submitted_by": description.submitted_by,
@@ -143,13 +144,16 @@ def driver(cluster: Cluster, driver_id: str) -> dict[str, Json] | None:
     latest = _last_application(cluster, started[-1]) if started else None
     row = {**_driver(cluster, found), "story": story, "applications": [app.id for app in started], "last_application": latest}
     row["heaps_mb"] = cluster.heaps_mb(found, started)
+    notices = measurements.notices(cluster.workers, found)
     messages = {
         "warning": f"{attempts.warning(found)} {cluster.executor_warning(driver_id, started)}".strip(),
         "heap_warning": measurements.heap_warning(cluster.workers, found),
         "checkpoint_warning": measurements.checkpoint_warning(cluster.workers, started[-1]) if started else "",
         "executor_failure": executor_failures.of_driver(found, started),
+        "notices": list(notices.texts),
+        "omitted_notices": notices.omitted,
     }
-    return row | {name: text for name, text in messages.items() if text}
+    return row | {name: value for name, value in messages.items() if value}
 
 
 def workers(cluster: Cluster) -> list[dict[str, Json]]:

@@ -165,6 +165,8 @@ class Preparer:
             raise launch.LaunchError("the worker restarted before the process was started, and its launch description was lost")
         description = dataclasses.replace(process.description, memory_mb=process.heap_mb or process.description.memory_mb)
         place = self._place(self.layout.attempt(process.ref), directory, self.homes.of(description.spark_line))
+        real_directory = await asyncio.to_thread(os.path.realpath, directory)  # A JVM's working directory has no symbolic links either.
+        place = dataclasses.replace(place, driver_dir=real_directory, started_ms=process.report.started_ms)
         if description.inherits_defaults:
             description = await asyncio.to_thread(host_defaults.add, description, place)
         on_missing = functools.partial(self.on_missing_uploads, process)

@@ -98,7 +98,7 @@ class ShimSpec:
     unit: Unit | None = None  # None: the shim runs the command itself.
     main_first: bool = False  # If true, the command's descendants get SIGTERM only after the command has exited.
     disconnect_timeout: DisconnectTimeout | None = None
-    results: Path | None = None  # The directory that the command can write, if it must be flushed with the logs after a successful exit.
+    results: Path | None = None  # The directory that a driver can write. It is flushed with the logs after a successful exit.
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,8 +12,8 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from ..core import codec
-from ..core.values import ProcessRef, Usage
-from . import launcher
+from ..core.values import Notices, ProcessRef, Usage
+from . import launcher, notices
 from .active_process import ActiveProcess
 from .files import read_json
 from .process_trees import ProcessTrees, Reading
@@ -28,6 +28,12 @@ def _has_unshared_state(process: ActiveProcess) -> bool:
     """Return whether a process is an executor that has found a checkpoint that its driver does not share."""
     spec = process.run.order() if process.run and process.ref.kind == "executor" else None
     return spec is not None and os.path.lexists((spec.working_directory or spec.directory) / UNSHARED_STATE)
+
+
+def _read_notices(process: ActiveProcess) -> Notices | None:
+    """Return a driver's notices. The path does not come from the launch's environment, which the driver's owner can forge."""
+    spec = process.run.order() if process.run and process.ref.kind == "driver" else None
+    return notices.read(spec.results) if spec is not None and spec.results is not None else None
 
 
 class Sampler:
@@ -60,6 +66,9 @@ class Sampler:
         measured = [process for process, _ in shims.values() if process.ref in self.usage]
         for process in await asyncio.to_thread(lambda: list(filter(_has_unshared_state, measured))):
             self._note_unshared_state(process.ref)
+        for process, reported in await asyncio.to_thread(lambda: [(process, _read_notices(process)) for process in measured]):
+            if process.run and process.run.shim_pid:  # Otherwise `exited` may already have recorded newer notices.
+                self._note_notices(process.ref, reported)
         self.usage = {ref: usage for ref, usage in self.usage.items() if ref in self._active}
         self._runs = {ref: run for ref, run in self._runs.items() if ref in self._active}
         await asyncio.to_thread(self._save, list(self.usage.items()))
@@ -87,6 +96,11 @@ class Sampler:
             self.usage[process.ref] = dataclasses.replace(usage, peak_memory_mb=max(usage.peak_memory_mb, peak_mb))
             if _has_unshared_state(process):  # A short stream can end between two samples.
                 self._note_unshared_state(process.ref)
+        self._note_notices(process.ref, _read_notices(process))
+
+    def _note_notices(self, ref: ProcessRef, reported: Notices | None) -> None:
+        if reported is not None:  # The notices stay if the program empties its directory.
+            self.usage[ref] = dataclasses.replace(self.usage.get(ref, Usage()), notices=reported)
 
     def _note_unshared_state(self, ref: ProcessRef) -> None:
         self.usage[ref] = dataclasses.replace(self.usage[ref], unshared_state=True)
@@ -111,6 +125,7 @@ class Sampler:
             cpu_s=cpu_s,
             oversized_heap_mb=reading.heap_mb if is_oversized else old.oversized_heap_mb,
             unshared_state=old.unshared_state,
+            notices=old.notices,
         )
 
     def _save(self, usage: list[tuple[ProcessRef, Usage]]) -> None:

@@ -58,6 +58,18 @@ def test_the_logs_of_all_failed_attempts_outlive_the_worker_and_the_leader(spark
     until(lambda: "failure 2" in page(cluster, f"driver/?driverId={driver}"), 60, "the log in the web UI")
 
 
+def test_a_final_notice_prevents_the_retries_and_outlives_the_leader(sparkd, cluster):
+    script = '{ seq -f "warning Skipped /t%g." 12; echo "final Rows overlap."; } >>"$SPARKD_NOTICES_FILE"; exit 7'
+    texts = ("Skipped /t1.", "Skipped /t10.", "2 more warnings", "a retry cannot help: Rows overlap")
+    for option, code in (("--follow", 7), ("--wait", 1)):
+        output = sparkd(f"submit {option} --retries 2", script, code=code)
+        assert [output.err.count(text) for text in texts] == [1, 1, 1, 1]
+    assert cluster.client().driver(driver := driver_of(output))["attempt"] == 1  # The response waits for the record's write.
+    cluster.kill(cluster.leader())
+    for shown in (sparkd(f"status {driver}").out, page(cluster, f"driver/?driverId={driver}")):
+        assert all(text in shown for text in texts)
+
+
 def test_a_replacement_starts_after_a_graceful_stop_and_a_failover(sparkd, cluster, tmp_path):
     script = f"cd {tmp_path}; trap 'until test -e go; do sleep 0.1; done; echo stopped >log; exit' TERM; : >log; sleep 600 & wait"
     first = driver_of(sparkd("submit --supervise --exclusive stream --grace-period 5m", script))

@@ -126,12 +126,15 @@ def _submit(options: SubmitOptions, description: Mapping[str, object], uploads: 
 
 
 def _wait_for_result(client: Client, driver_id: str, request_id: str, results: Results, as_json: bool) -> int:
+    from ...core.diagnosis import notice_messages
     from ..follow import wait
 
     if not as_json:
         with ignoring_closed_pipe(sys.stdout):
             print(driver_id)
     row = wait(client, driver_id)
+    for notice in notice_messages(row.get("notices", ()), row.get("omitted_notices", 0)):
+        warn(notice)
     if as_json:
         with ignoring_closed_pipe(sys.stdout):
             print_json({"request_id": request_id, **row})

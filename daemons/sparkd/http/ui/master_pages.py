@@ -19,7 +19,7 @@ from urllib.parse import quote, urlsplit
 
 from aiohttp import web
 
-from ...core import diagnosis, executor_failures, job_options
+from ...core import diagnosis, executor_failures, job_options, measurements
 from ...core.cluster import Cluster
 from ...core.effects import Answer
 from ...core.entities import Application, Driver
@@ -337,7 +337,7 @@ class MasterPages:
         return (yield from self._render(request, template, values))
 
     def _diagnose(self, cluster: Cluster, job: Job) -> list[str]:
-        """Return the causes of a job's failure or lack of executors. They are too expensive to find for each row of the overview."""
+        """Return the causes of a job's failure or lack of executors, and its notices. They are too expensive for the overview's rows."""
         if isinstance(job.entity, Application):
             return [cluster.application_warning(job.entity)]
         stderr = self.stderr.get(job.entity)
@@ -346,7 +346,8 @@ class MasterPages:
             stderr.cause if stderr else "",
             cluster.heaps_mb(job.entity, job.applications),
         )
-        return [*causes, cluster.executor_warning(job.id, job.applications)]
+        notices = measurements.notices(cluster.workers, job.entity)
+        return [*causes, cluster.executor_warning(job.id, job.applications), *diagnosis.notice_messages(notices.texts, notices.omitted)]
 
     def _driver_details(
         self, request: web.Request, cluster: Cluster, driver: Driver, applications: Sequence[Application]

@@ -233,3 +233,15 @@ def test_the_checkpoint_warning_outlasts_the_executor_that_caused_it(unshared_st
     progress.show_diagnosis(row)
     progress.show_diagnosis(row)
     assert ["checkpointLocation" in line for line in lines] == ([True] if unshared_state else [])
+
+
+@pytest.mark.parametrize("prefix", [": ", "Caused by: ", 'Exception in thread "main" '])
+def test_an_existing_output_directory_is_named_with_the_signs_of_a_killed_write(prefix: str) -> None:
+    error = f"{prefix}org.apache.hadoop.mapred.FileAlreadyExistsException: Output directory file:/data/my out already exists\n"
+    cause = excerpt(error.encode(), False).cause
+    assert all(text in cause for text in ("file:/data/my out ", "killed", "_temporary", "_SUCCESS", "delete"))
+
+
+def test_a_rename_conflict_is_not_an_existing_output_directory() -> None:
+    error = b": org.apache.hadoop.fs.FileAlreadyExistsException: Rename destination /data/0.json already exists.\n"
+    assert excerpt(error, False).cause == ""

@@ -58,6 +58,7 @@ def test_environment_includes_submission_and_spark_variables_but_not_daemon_vari
         "SPARK_DRIVER_ID": "driver-2026-0001",
         "SPARKD_ATTEMPT": "2",
         "SPARK_DIST_CLASSPATH": writes_jar.PATH,
+        "PYTHONPATH": launch.PYTHON_SITE,
     }
 
 
@@ -89,7 +90,7 @@ def test_python_path_excludes_other_spark_versions() -> None:
     given = {"PYTHONPATH": "/opt/spark-3.5/python:/opt/spark-3.5/python/lib/py4j-0-src.zip:/srv/lib:/opt/spark-3.5.9/x", "PATH": "/bin"}
     place = dataclasses.replace(PLACE, environment=given, other_homes=("/opt/spark-3.5",))
     found = launch.driver(REF, DriverDescription("python"), place, "/d/job.py").environment["PYTHONPATH"]
-    assert found == f"/opt/spark/python:{PLACE.py4j}:/srv/lib:/opt/spark-3.5.9/x"
+    assert found == f"{launch.PYTHON_SITE}:/opt/spark/python:{PLACE.py4j}:/srv/lib:/opt/spark-3.5.9/x"
 
 
 def test_a_python_driver_gets_properties_by_a_private_file() -> None:
@@ -97,7 +98,7 @@ def test_a_python_driver_gets_properties_by_a_private_file() -> None:
     description = DriverDescription("python", arguments=("1",), properties=properties, memory_mb=300)
     plan = launch.driver(REF, description, dataclasses.replace(PLACE, masters="spark://h1:7077,h2:7077"), "/d/job.py")
     assert plan.argv == ("/usr/bin/python3.11", "/d/job.py", "1")
-    assert plan.environment["PYTHONPATH"] == "/opt/spark/python:/opt/spark/python/lib/py4j-1-src.zip"
+    assert plan.environment["PYTHONPATH"] == f"{launch.PYTHON_SITE}:/opt/spark/python:/opt/spark/python/lib/py4j-1-src.zip"
     assert plan.environment["PYSPARK_SUBMIT_ARGS"] == "--properties-file /work/.sparkd/run/d/d2/spark.properties pyspark-shell"
     lines = plan.files["spark.properties"].splitlines()
     assert "spark.driver.memory=300m" in lines and "spark.x=a\\=b\\ c\\n" in lines and "spark.submit.deployMode=client" in lines
@@ -221,7 +222,7 @@ def test_python_driver_starts_with_its_py_files_and_library_path() -> None:
     properties = {"spark.submit.pyFiles": "/srv/a.zip,file:///srv/lib/b.py,hdfs:///c.zip"}
     description = DriverDescription("python", properties=properties, library_path=("/native",))
     environment = launch.driver(REF, description, PLACE, "/d/job.py").environment
-    assert environment["PYTHONPATH"] == f"/opt/spark/python:{PLACE.py4j}:/srv/a.zip"
+    assert environment["PYTHONPATH"] == f"{launch.PYTHON_SITE}:/opt/spark/python:{PLACE.py4j}:/srv/a.zip"
     assert environment["LD_LIBRARY_PATH"] == "/native"
 
 

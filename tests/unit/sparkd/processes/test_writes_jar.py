@@ -1,6 +1,8 @@
 """The jar that protects writes to a shared directory: its content, and its place on a driver's class path."""
 
 import re
+import subprocess
+import sys
 
 import pytest
 from project import ROOT
@@ -33,3 +35,66 @@ def test_a_driver_gets_the_workers_jar_instead_of_the_submitters(on_worker, subm
     description = DriverDescription(kind="command", argv=("true",), environment={writes_jar.VARIABLE: submitted} if submitted else {})
     plan = launch.driver(ProcessRef("driver", "driver-1", 1), description, context, "")
     assert plan.environment[writes_jar.VARIABLE].split(":") == [*expected, writes_jar.PATH]
+
+
+REPEATABLE = {"SPARKD_REPEATABLE": "1", "SPARKD_ATTEMPT_STARTED_MS": "1234"}
+RUNS_AGAIN = {"SPARKD_RUNS_AGAIN": "1"}
+PATHS = {"SPARKD_DRIVER_DIR": "/work/d/1", "SPARKD_NOTICES_FILE": "/work/d/1/.sparkd-notices"}
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        ({}, {}),
+        ({"retries": 0}, REPEATABLE),
+        ({"retries": 2}, REPEATABLE | RUNS_AGAIN),
+        ({"disconnect_timeout_s": 60}, REPEATABLE | RUNS_AGAIN),
+        ({"disconnect_timeout_s": 60, "timeout_s": 30}, {}),
+        ({"supervise": True, "disconnect_timeout_s": 60}, RUNS_AGAIN),
+        ({"exclusive": "nightly"}, {}),
+        ({"exclusive": "nightly", "environment": {"SPARKD_SCHEDULE": "nightly"}}, RUNS_AGAIN),
+        ({"environment": {"SPARKD_SCHEDULE": "nightly"}}, {}),
+    ],
+)
+def test_only_the_job_options_determine_the_variables_of_an_attempt(options, expected):
+    submitted = dict.fromkeys(REPEATABLE | RUNS_AGAIN | PATHS, "submitted")
+    description = DriverDescription("command", argv=("true",), **options | {"environment": submitted | options.get("environment", {})})
+    context = launch.LaunchContext("w1", driver_dir="/work/d/1", started_ms=1234)
+    environment = launch.driver(ProcessRef("driver", "d", 1), description, context, "").environment
+    assert {name: value for name, value in environment.items() if name in submitted} == expected | PATHS
+
+
+#: A stand-in for the package pyspark. Its context returns the extensions with which the JVM's context would start.
+PYSPARK = """
+from unittest.mock import Mock
+class Conf(dict):
+    set = dict.__setitem__
+class SparkContext:
+    _jvm = Mock()
+    _jvm.java.lang.ClassLoader.getSystemResource = {resources!r}.get
+    defaultParallelism = property(lambda self: 1)
+    def _initialize_context(self, conf):
+        return conf.get("spark.sql.extensions")
+import colorsys
+__version__ = {version!r}
+"""
+
+
+@pytest.mark.parametrize(
+    ("version", "has_jar", "own", "expected"),
+    [
+        ("3.5.9", True, "", "sparkd.writes.Checks"),
+        ("3.5.9", True, "a.A, b.B", "a.A,b.B,sparkd.writes.Checks"),
+        ("3.5.9", True, "sparkd.writes.Checks,a.A", "sparkd.writes.Checks,a.A"),
+        ("3.5.9", False, "a.A", "a.A"),
+        ("4.3.0", True, "a.A", "a.A"),
+    ],
+)
+def test_pyspark_3_gets_the_jars_extension_without_the_recommended_defaults(tmp_path, version, has_jar, own, expected):
+    resources = {"sparkd/writes/Checks.class": "jar:file:/sparkd-writes.jar"} if has_jar else {}
+    (tmp_path / "pyspark.py").write_text(PYSPARK.format(resources=resources, version=version))
+    program = tmp_path / "job.py"
+    program.write_text(f"from pyspark import *\nprint(SparkContext()._initialize_context(Conf({{'spark.sql.extensions': {own!r}}})))")
+    description = DriverDescription("python", environment={"PYSPARK_PYTHON": sys.executable})
+    plan = launch.driver(ProcessRef("driver", "d", 1), description, launch.LaunchContext("w1"), str(program))
+    assert subprocess.check_output(plan.argv, env=plan.environment, text=True) == f"{expected}\n"

@@ -152,7 +152,7 @@ async def test_cpu_time_adds_up_over_runs_that_were_never_sampled(tmp_path: Path
 @pytest.mark.parametrize(("kind", "expected"), [("executor", True), ("driver", None)])
 def test_an_executor_that_exits_before_a_sample_reports_its_unshared_state(tmp_path: Path, kind: str, expected: bool | None) -> None:
     (tmp_path / sampling.UNSHARED_STATE).touch()
-    run = Mock(order=lambda: Mock(working_directory=None, directory=tmp_path))
+    run = Mock(order=lambda: Mock(working_directory=None, directory=tmp_path, results=None))
     process = ActiveProcess(ProcessReport(ProcessRef(kind, "owner", 0), "RUNNING", 1, 1024), run=run)
     sampler = sampling.Sampler({}, tmp_path / "usage.json")
     sampler.exited(process, cpu_s=1.0)

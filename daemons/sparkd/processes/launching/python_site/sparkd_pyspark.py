@@ -1,4 +1,6 @@
-"""Applies the recommended defaults that need code in a PySpark driver. It runs on the driver's Python, without sparkd.
+"""Adapts a PySpark driver to the cluster. It runs on the driver's Python, without sparkd.
+
+PySpark 3 gets the session extension of the writes jar. The other changes apply only with the recommended defaults:
 
 - `spark.range`, `createDataFrame` and `parallelize` use the whole cluster. PySpark would size them for the current executors, so that
   dynamic allocation would never add an executor. spark.default.parallelism is no remedy, because it also resizes RDD shuffles.
@@ -17,6 +19,9 @@ from typing import Any
 LOCAL_CORES_VARIABLE = "SPARKD_LOCAL_CORES"
 #: Spark's own default. After a removal of the property, `getConf` would still report the value in the JVM's system properties.
 NO_TIMEOUT = "2147483647s"
+#: The session extension of the writes jar. No submission names the class, because a driver without the jar could not load it.
+WRITE_CHECKS = "sparkd.writes.Checks"
+_EXTENSIONS = "spark.sql.extensions"
 
 # A bundle cannot import config/adaptive_defaults.py, which defines these names and their rules. A unit test compares the two modules.
 _RECORD = "spark.executorEnv.SPARKD_DEFAULTS"
@@ -51,6 +56,15 @@ def _keeps_cached_blocks(java_conf: Any) -> bool:
     return migrates and keeps_an_executor and not java_conf.contains("spark.executor.decommission.forceKillTimeout")
 
 
+def _add_write_checks(java_conf: Any, jvm: Any) -> None:
+    """Append WRITE_CHECKS to a SparkConf's session extensions, if the class is on the JVM's class path."""
+    if jvm.java.lang.ClassLoader.getSystemResource(WRITE_CHECKS.replace(".", "/") + ".class") is None:
+        return
+    extensions = [name.strip() for name in java_conf.get(_EXTENSIONS, "").split(",") if name.strip()]
+    if WRITE_CHECKS not in extensions:
+        java_conf.set(_EXTENSIONS, ",".join([*extensions, WRITE_CHECKS]))
+
+
 def _extend(context_class: Any) -> None:
     """Wrap two members of PySpark's SparkContext."""
     stock_parallelism = context_class.defaultParallelism.fget
@@ -69,6 +83,8 @@ def _extend(context_class: Any) -> None:
             context.master = limit_local_master(context.master, os.environ[LOCAL_CORES_VARIABLE])
             java_conf.setMaster(context.master)
         adapt_defaults(java_conf)
+        if sys.modules["pyspark"].__version__.startswith("3."):  # Later versions find the extension in the jar's META-INF/services.
+            _add_write_checks(java_conf, context._jvm)
         return stock_initialize(context, java_conf)
 
     context_class.defaultParallelism = property(default_parallelism, doc=stock_parallelism.__doc__)

@@ -1,0 +1,72 @@
+"""Read the notices that a driver reports for its status.
+
+The driver appends UTF-8 lines of the form "warning TEXT" or "final TEXT" to the file that SPARKD_NOTICES_FILE names. A final notice means
+that a retry cannot help. The job controls the file, so its type, size and content are untrusted.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import stat
+from pathlib import Path
+
+from ..core.values import Notices
+
+#: The name in the driver's directory. The leading dot hides the file from the list of the driver's new files (job_files.py).
+FILE = ".sparkd-notices"
+#: These limits bound each heartbeat and the driver's stored record.
+MAX_TEXTS = 10
+MAX_TEXT_BYTES = 1000
+#: The worker reads this many bytes from the start of the file, and as many from the end, where a final notice usually is.
+READ_BYTES = 512 * 1024
+_ELLIPSIS = "..."
+#: A line without a newline does not match, because the driver may still be writing that line.
+_LINE = re.compile(rb"^(warning|final) (.+)\n", re.MULTILINE)
+
+
+def read(directory: Path) -> Notices | None:
+    """Return the notices in a driver's directory, or None if there are none or the file is not a readable regular file."""
+    try:
+        descriptor = os.open(directory / FILE, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+        try:
+            return parse(_read_both_ends(descriptor))
+        finally:
+            os.close(descriptor)
+    except OSError:
+        return None
+
+
+def _read_both_ends(descriptor: int) -> bytes:
+    """Return a file's content, without the lines in the middle of a large file. Raises OSError."""
+    status = os.fstat(descriptor)
+    if not stat.S_ISREG(status.st_mode) or status.st_nlink > 1:  # A hard link could lead to a file that only the worker may read.
+        return b""
+    if status.st_size <= 2 * READ_BYTES:
+        return os.pread(descriptor, status.st_size, 0)
+    first_lines = os.pread(descriptor, READ_BYTES, 0).rpartition(b"\n")[0]
+    last_lines = os.pread(descriptor, READ_BYTES, status.st_size - READ_BYTES).partition(b"\n")[2]
+    return first_lines + b"\n" + last_lines
+
+
+def parse(content: bytes) -> Notices | None:
+    """Return the first distinct notices and the first final notice, or None if no line is a notice."""
+    lines = _LINE.findall(content)
+    distinct = list(dict.fromkeys(text for _, text in lines))
+    final = next((text for kind, text in lines if kind == b"final"), None)
+    kept = distinct[:MAX_TEXTS]
+    if final is not None and final not in kept:
+        kept.append(final)
+    texts = tuple(filter(None, map(_printable, kept)))
+    if not texts:
+        return None
+    return Notices(texts, omitted=len(distinct) - len(kept), final=_printable(final) if final else "")
+
+
+def _printable(raw: bytes) -> str:
+    """Return a text without control characters, and with at most MAX_TEXT_BYTES bytes."""
+    text = "".join(filter(str.isprintable, raw[: MAX_TEXT_BYTES + 1].decode(errors="replace"))).strip()
+    encoded = text.encode()
+    if max(len(raw), len(encoded)) <= MAX_TEXT_BYTES:
+        return text
+    return encoded[: MAX_TEXT_BYTES - len(_ELLIPSIS)].decode(errors="ignore") + _ELLIPSIS
