@@ -66,7 +66,8 @@ class Sampler:
         measured = [process for process, _ in shims.values() if process.ref in self.usage]
         for process in await asyncio.to_thread(lambda: list(filter(_has_unshared_state, measured))):
             self._note_unshared_state(process.ref)
-        for process, reported in await asyncio.to_thread(lambda: [(process, _read_notices(process)) for process in measured]):
+        all_notices = await asyncio.to_thread(lambda: list(map(_read_notices, measured)))
+        for process, reported in zip(measured, all_notices, strict=True):
             if process.run and process.run.shim_pid:  # Otherwise `exited` may already have recorded newer notices.
                 self._note_notices(process.ref, reported)
         self.usage = {ref: usage for ref, usage in self.usage.items() if ref in self._active}

@@ -64,7 +64,8 @@ def test_a_final_notice_prevents_the_retries_and_outlives_the_leader(sparkd, clu
     for option, code in (("--follow", 7), ("--wait", 1)):
         output = sparkd(f"submit {option} --retries 2", script, code=code)
         assert [output.err.count(text) for text in texts] == [1, 1, 1, 1]
-    assert cluster.client().driver(driver := driver_of(output))["attempt"] == 1  # The response waits for the record's write.
+    driver = driver_of(output)
+    assert cluster.client().driver(driver)["attempt"] == 1  # The response waits for the record's write.
     cluster.kill(cluster.leader())
     for shown in (sparkd(f"status {driver}").out, page(cluster, f"driver/?driverId={driver}")):
         assert all(text in shown for text in texts)
