@@ -11,7 +11,7 @@ PROPERTIES |= {"spark.driver.extraJavaOptions": JAVA, "spark.executor.extraJavaO
 OPTIONS = [word for key, value in PROPERTIES.items() for word in ("--conf", f"{key}={value}")]
 
 
-def submit(cluster, files, *arguments):
+def submit(cluster, files, *arguments, exit_code=0):
     """Run a project. Its driver takes the only core of a worker, so its executors are on other workers."""
     for name, text in files.items():
         (cluster.laptop / name).parent.mkdir(parents=True, exist_ok=True)
@@ -19,5 +19,5 @@ def submit(cluster, files, *arguments):
     command = [sys.executable, "-m", "sparkd.cli", "submit", "--masters", "{}:{}".format(*cluster.rest[0]), "--follow", *OPTIONS]
     command += ["--working-dir", ".", "--py", "main.py", *arguments]
     done = subprocess.run(command, cwd=cluster.laptop, capture_output=True, text=True, timeout=2 * MARGIN_S)
-    assert done.returncode == 0, done.stderr[-6000:]
+    assert done.returncode == exit_code, done.stderr[-6000:]
     return done
