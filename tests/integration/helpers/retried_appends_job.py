@@ -135,6 +135,28 @@ def intermediate_result(table):
 
 
 @program
+def reused_result(table):
+    intermediate = directory / "reused"
+    if not intermediate.exists():
+        hundred(0).write.parquet(str(intermediate))
+    append(table, spark.read.parquet(str(intermediate)))
+
+
+@program
+def chain_of_tables(table):
+    append(directory / "raw", spark.read.schema("id LONG").csv("ids.csv"))
+    spark.read.parquet(str(directory / "raw")).write.parquet(str(directory / "clean"), mode="overwrite")
+    append(table, spark.read.parquet(str(directory / "clean")))
+
+
+@program
+def equal_files_through_one_directory(table):
+    intermediate = str(directory / "buffer")
+    write_ids(directory / f"inbox/{is_first}.csv", range(100)).write.parquet(intermediate, mode="overwrite")
+    append(table, spark.read.parquet(intermediate))
+
+
+@program
 def overwrite_and_append(table):
     hundred(0).write.parquet(str(table), mode="overwrite")
     append(table, hundred(0))

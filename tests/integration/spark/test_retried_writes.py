@@ -28,6 +28,9 @@ APPENDED_ROWS = {
     "downloaded_input": 100,
     "uploaded_input": 100,
     "intermediate_result": 100,
+    "reused_result": 100,
+    "chain_of_tables": 100,
+    "equal_files_through_one_directory": 200,
     "overwrite_and_append": 200,
     "static_overwrites": 200,
     "deleted_files": 100,
@@ -111,7 +114,7 @@ def run(cluster, program, *arguments, exit_code=0):
     known = {driver["id"] for driver in cluster.client().drivers()}
     done = submit(cluster, files, "--cores", str(CORES), *arguments, exit_code=exit_code)
     (driver_id,) = {driver["id"] for driver in cluster.client().drivers()} - known
-    return done, cluster.client().driver(driver_id)
+    return done, {"notices": [], **cluster.client().driver(driver_id)}
 
 
 def ids(table):

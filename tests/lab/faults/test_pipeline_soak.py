@@ -113,6 +113,8 @@ def expect_every_occurrence(lab, runs, first_s):
             assert any(driver["submitted_ms"] < 1000 * missed_s < driver["ended_ms"] for driver in drivers), one
     assert listed == list(range(first_s, listed[-1] + 1, PERIOD_S))
     assert sum(driver["attempt"] > 1 for driver in drivers) >= 2, "the power cuts must have interrupted their runs"
+    notices = [notice for driver in drivers for notice in lab.client.driver(driver["id"]).get("notices", ())]
+    assert sum(notice.startswith("Skipped an append") for notice in notices) >= 2, notices
     print("Attempts of the runs:", [driver["attempt"] for driver in drivers])
 
 
@@ -121,7 +123,7 @@ def expect_rows(lab, runs):
     started = [one for one in runs if one["driver_id"]]
     assert {one["state"] for one in started} == {"FINISHED"}
     partitions = {f"scheduled={seconds(one['scheduled_time'])}" for one in started}
-    assert {path.name for path in lab.shared.glob(f"{NAME}/rows/*")} == partitions
+    assert {path.name for path in lab.shared.glob(f"{NAME}/rows/*=*")} == partitions
     for partition in partitions:
         lines = [line for path in lab.shared.glob(f"{NAME}/rows/{partition}/part-*") for line in path.read_text().splitlines()]
         assert sorted(json.loads(line)["value"] for line in lines) == list(range(100_000)), partition

@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  */
 final class AbandonedWrites {
     private static final Logger LOG = LoggerFactory.getLogger(AbandonedWrites.class);
-    private static final long ABANDONED_AFTER_MS = TimeUnit.DAYS.toMillis(7);
+    static final long ABANDONED_AFTER_MS = TimeUnit.DAYS.toMillis(7);
     private static final FileTime NEVER = FileTime.fromMillis(Long.MIN_VALUE);
 
     private AbandonedWrites() {}
@@ -43,10 +43,10 @@ final class AbandonedWrites {
         if (attempt.number == 0) {
             return;
         }
-        Files.write(staging.resolve("_" + attempt.name()), new byte[0]);
+        Files.write(staging.resolve(attempt.markName()), new byte[0]);
         Path sparkStaging = findSparkStaging(staging.getParent());
         if (sparkStaging != null) {
-            Files.write(sparkStaging.resolve("_" + attempt.name()), new byte[0]);
+            Files.write(sparkStaging.resolve(attempt.markName()), new byte[0]);
         }
     }
 
@@ -54,7 +54,7 @@ final class AbandonedWrites {
     static void forgetAttempt(Path output, Attempt attempt) {
         Path sparkStaging = findSparkStaging(output);
         if (sparkStaging != null) {
-            sparkStaging.resolve("_" + attempt.name()).toFile().delete();
+            sparkStaging.resolve(attempt.markName()).toFile().delete();
         }
     }
 
@@ -146,7 +146,7 @@ final class AbandonedWrites {
     }
 
     private static boolean isOfEarlierAttempt(Path staging, Attempt attempt) throws IOException {
-        return LocalFiles.list(staging, "_*").stream().anyMatch(mark -> attempt.isLaterThan(Names.of(mark).substring(1)));
+        return LocalFiles.list(staging, "_*").stream().anyMatch(mark -> attempt.isEarlierMark(Names.of(mark)));
     }
 
     private static boolean hasChangedSince(Path path, FileTime cutoff) throws IOException {
@@ -166,7 +166,7 @@ final class AbandonedWrites {
     private static void removeEntry(Path entry) throws IOException {
         if (LocalFiles.isDirectory(entry)) {
             // If the write is still running, its commit must fail even while this removal is incomplete.
-            for (Path path : LocalFiles.listTree(entry, path -> Names.of(path).startsWith("task_"))) {
+            for (Path path : LocalFiles.listTree(entry, path -> Names.of(path).startsWith(Names.TASK_PREFIX))) {
                 if (Names.of(path).equals(Names.SUCCESS)) {
                     Files.deleteIfExists(path);
                 }

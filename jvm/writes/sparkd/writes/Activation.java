@@ -24,6 +24,9 @@ public class Activation extends FilterFileSystem {
             if (site.get("mapreduce.outputcommitter.factory.scheme.file") == null) {
                 activate("file-committer", FileCommitter.Factory.class);
             }
+            if (site.get("mapreduce.outputcommitter.factory.scheme.hdfs") == null) {
+                activate("hdfs-committer", FileCommitter.Factory.class);
+            }
             if (site.get("spark.sql.parquet.output.committer.class") == null) {
                 activate("parquet-committer", ParquetCommitter.class);
             }

@@ -48,6 +48,15 @@ final class Attempt {
         return isOfSameDriver(name) && Integer.parseInt(name.substring(label.length())) < number;
     }
 
+    /** Returns the name of the empty file that marks a staging directory as this attempt's. */
+    String markName() {
+        return "_" + name();
+    }
+
+    boolean isEarlierMark(String fileName) {
+        return fileName.startsWith("_") && isLaterThan(fileName.substring(1));
+    }
+
     /** Returns a time before the program started. A Python program can run for a long time before it starts its JVM. */
     long startedMs() {
         String started = environment.get("SPARKD_ATTEMPT_STARTED_MS");

@@ -14,14 +14,14 @@ import org.apache.spark.sql.internal.SQLConf;
 import scala.Option;
 
 /**
- * Wraps the session's commit protocol in the driver, and passes an overwrite's deletions to Staging.
+ * Wraps the session's commit protocol in the driver, and passes an overwrite's deletions to LocalStaging.
  *
  * The wrapper is serialized as the wrapped protocol, so executors do not need this class.
  */
 public class CommitProtocol extends FileCommitProtocol implements Serializable {
     private static final String KEY = "spark.sql.sources.commitProtocolClass";
     private static final String WRAPPED_KEY = "spark.ha.wrappedCommitProtocol";
-    /** The protocol whose setupJob runs in this thread, until a Staging has taken its deletions. */
+    /** The protocol whose setupJob runs in this thread, until a LocalStaging has taken its deletions. */
     private static final ThreadLocal<CommitProtocol> STARTING = new ThreadLocal<>();
 
     private final FileCommitProtocol wrapped;
@@ -73,7 +73,7 @@ public class CommitProtocol extends FileCommitProtocol implements Serializable {
     public void setupJob(JobContext context) {
         Configuration conf = context.getConfiguration();
         boolean wantsStaging = Switches.isEnabled(Staging.KEY, conf);
-        if (!wantsStaging || !Switches.isEnabled(Overwrite.KEY, conf) || Staging.tasksPublish(conf)) {
+        if (!wantsStaging || !Switches.isEnabled(Overwrite.KEY, conf) || LocalStaging.tasksPublish(conf)) {
             deleteNow();
         }
         boolean isProtected;

@@ -44,7 +44,7 @@ public class FileCommitter extends FileOutputCommitter {
         }
     }
 
-    /** Hadoop uses this factory for file: paths. */
+    /** Hadoop uses this factory for file: and hdfs: paths. */
     public static class Factory extends PathOutputCommitterFactory {
         @Override
         public PathOutputCommitter createOutputCommitter(Path output, TaskAttemptContext context) throws IOException {

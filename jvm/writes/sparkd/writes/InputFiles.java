@@ -5,10 +5,11 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.nio.file.Paths;
-import java.util.Collections;
-import java.util.HashMap;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Matcher;
@@ -16,22 +17,10 @@ import java.util.regex.Pattern;
 
 /** The files that a write's query reads. They distinguish a repeated write from the next write of a program that consumes its input. */
 final class InputFiles {
-    /** How the sources of a write relate to the sources of an earlier write. */
-    enum Relation {
-        /** The write has read all the earlier write's files again. This includes an earlier write that read no files. */
-        SAME,
-        /** Both writes have read files, but no common file. */
-        OTHER,
-        /** The write has not read some of the earlier write's files, or those files have changed. */
-        MIXED
-    }
-
-    /** This version stands for a file that cannot change, or whose modification time is meaningless. */
-    static final long NO_VERSION = 0;
     /** Spark puts the id of a write into the name of each of its files. */
     private static final Pattern WRITE_ID = Pattern.compile("part-\\d+-(?<id>\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12})[^/]*$");
-    /** The sources of this attempt's writes, by write id. */
-    private static final Map<String, Map<String, Long>> SOURCES_OF_WRITES = new ConcurrentHashMap<>();
+    /** A hash of the sources of each of this attempt's writes, by write id. */
+    private static final Map<String, String> ORIGINS = new ConcurrentHashMap<>();
 
     private final Map<URI, Long> modificationTimes;
 
@@ -52,56 +41,43 @@ final class InputFiles {
     }
 
     /**
-     * Returns the modification time of each source, by a hash of its name. The hash keeps private paths out of a shared table.
+     * Returns the files with names that do not depend on the attempt.
      *
-     * Each attempt has other paths for its uploaded files and for its intermediate results. An uploaded file is therefore identified by
-     * its relative path, and an intermediate result by its own sources.
+     * An uploaded file is identified by its relative path. An intermediate result has other file names in each attempt, so its alias
+     * consists of its directory and its own sources.
      */
-    Map<String, Long> sources(Attempt attempt) throws IOException {
-        Map<String, Long> sources = new HashMap<>();
-        Map<String, Map<String, Long>> intermediateResults = new HashMap<>();
+    List<Source> sources(Attempt attempt) throws IOException {
+        List<Source> sources = new ArrayList<>();
         for (Map.Entry<URI, Long> input : modificationTimes.entrySet()) {
             URI file = input.getKey();
-            String writeId = writeIdOf(file.getPath());
-            if (SOURCES_OF_WRITES.containsKey(writeId)) {
-                intermediateResults.put(writeId, SOURCES_OF_WRITES.get(writeId));
-                continue;
-            }
-            Path uploaded = isLocal(file) ? attempt.relativeToDriver(Paths.get(file.getPath())) : null;
+            String name = isLocal(file) ? file.getPath() : file.toString();
+            Path uploaded = isLocal(file) ? attempt.relativeToDriver(Paths.get(name)) : null;
             if (uploaded != null) {
-                sources.put(hash(uploaded.toString()), NO_VERSION);
-            } else {
-                sources.put(hash(isLocal(file) ? file.getPath() : file.toString()), input.getValue());
+                name = "./" + uploaded;
             }
+            String origin = ORIGINS.get(writeIdOf(name));
+            Source source = new Source();
+            source.name = hash(name);
+            source.alias = origin == null ? null : hash(name.substring(0, name.lastIndexOf('/') + 1) + origin);
+            source.modifiedMs = uploaded == null ? input.getValue() : Source.NO_TIME;
+            sources.add(source);
         }
-        intermediateResults.values().forEach(sources::putAll);
         return sources;
     }
 
-    /** Records the sources of the write that has created the file `name`. */
-    static void recordWrite(String name, Map<String, Long> sources) {
-        String writeId = writeIdOf(name);
-        if (!writeId.isEmpty()) {
-            SOURCES_OF_WRITES.put(writeId, sources);
+    /** Records that a write's files, of which `names` has at least one, are an intermediate result of this attempt. */
+    static void recordResult(List<String> names, List<Source> sources, Attempt attempt) {
+        String writeId = writeIdOf(names.get(0));
+        if (writeId.isEmpty()) {
+            return;
         }
-    }
-
-    /** Compares the sources of a write with those of an earlier write. `startedMs` is the start of the current attempt. */
-    static Relation compare(Map<String, Long> sources, long startedMs, Receipt earlier) {
-        if (!sources.isEmpty() && !earlier.sources.isEmpty() && Collections.disjoint(sources.keySet(), earlier.sources.keySet())) {
-            return Relation.OTHER;
+        long startedMs = attempt.startedMs();
+        Set<String> versions = new TreeSet<>();
+        for (Source source : sources) {
+            long version = source.modifiedMs >= startedMs ? Source.NO_TIME : source.modifiedMs;
+            versions.add(source.alias != null ? source.alias : source.name + "@" + version);
         }
-        for (Map.Entry<String, Long> source : earlier.sources.entrySet()) {
-            Long modified = sources.get(source.getKey());
-            if (modified == null) {
-                return Relation.MIXED;
-            }
-            boolean isDownloadedByEachAttempt = source.getValue() >= earlier.startedMs && modified >= startedMs;
-            if (!modified.equals(source.getValue()) && !isDownloadedByEachAttempt) {
-                return Relation.MIXED;
-            }
-        }
-        return Relation.SAME;
+        ORIGINS.put(writeId, hash(versions.toString()));
     }
 
     private static String writeIdOf(String path) {

@@ -3,7 +3,7 @@ package sparkd.writes;
 import java.nio.file.Path;
 import org.apache.hadoop.mapreduce.lib.output.FileOutputCommitter;
 
-/** The hidden names that writes create in an output directory. A prefix is followed by the write's number. */
+/** The hidden names that writes create in an output directory. Most prefixes are followed by the write's number. */
 final class Names {
     /** Tasks write below TEMPORARY/NUMBER. A writer without this jar deletes the whole directory. */
     static final String TEMPORARY = FileOutputCommitter.PENDING_DIR_NAME;
@@ -15,6 +15,8 @@ final class Names {
     static final String CLAIM_PREFIX = STAGING_PREFIX + "overwrite-";
     /** The staging directory of an append that an earlier attempt has committed. */
     static final String SKIPPED_PREFIX = "_skipped-";
+    /** A committed task has a directory with this prefix in the staging directory. */
+    static final String TASK_PREFIX = "task_";
     /** The driver creates this file in the staging directory. A task recreates a deleted directory, but not this file. */
     static final String SUCCESS = FileOutputCommitter.SUCCEEDED_FILE_NAME;
 

@@ -100,10 +100,16 @@ final class Overwrite {
                 + "Run one overwrite at a time, for example with `sparkd submit --exclusive NAME`.");
     }
 
-    /** Removes a replaced _SUCCESS, which must not exist while the output has both old and new rows. */
-    void removeSuccess() throws IOException {
+    /** Deletes the replaced paths that must not exist while the new files are published. */
+    void deleteObstacles(StagedFiles staged) throws IOException {
         if (replaced.contains(output)) {
             Files.deleteIfExists(output.resolve(Names.SUCCESS));
+        }
+        for (Path path : replaced) {
+            // A partition's new files would otherwise follow a link to another table.
+            if (staged.hasDirectory(output.relativize(path)) && !LocalFiles.isDirectory(path)) {
+                Files.deleteIfExists(path);
+            }
         }
     }
 

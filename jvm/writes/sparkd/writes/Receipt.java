@@ -9,7 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
-import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
@@ -30,8 +29,7 @@ final class Receipt {
     public String layout;
     /** The paths of the data files, relative to the table. */
     public List<String> files;
-    /** See InputFiles.sources. */
-    public Map<String, Long> sources;
+    public List<Source> sources;
 
     static Path pathOf(Path table, Attempt attempt, int number) {
         return table.resolve("._" + attempt.name() + "-receipt-" + number);

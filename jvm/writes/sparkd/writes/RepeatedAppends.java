@@ -27,13 +27,13 @@ final class RepeatedAppends {
     private final Attempt attempt;
     private final boolean isEnabled;
     private final Path receiptPath;
-    private Map<String, Long> sources;
+    private List<Source> sources;
 
     RepeatedAppends(Path output, int number, Configuration conf, WritePlan plan, Attempt attempt) {
         this.output = output;
         this.plan = plan;
         this.attempt = attempt;
-        this.isEnabled = attempt.isRepeatable && plan != null && plan.isBatch() && !Staging.tasksPublish(conf)
+        this.isEnabled = attempt.isRepeatable && plan != null && plan.isBatch() && !LocalStaging.tasksPublish(conf)
                 && Switches.isEnabled(KEY, conf);
         this.receiptPath = Receipt.pathOf(output, attempt, number);
     }
@@ -46,15 +46,15 @@ final class RepeatedAppends {
         if (!isEnabled) {
             return null;
         }
-        sources = plan.inputs().sources(attempt);
-        if (!staged.dataNames().isEmpty()) {
-            InputFiles.recordWrite(staged.dataNames().get(0), sources);
-        }
-        if (!plan.isAppend() || attempt.number == 1) {
+        // Even an empty append completes the interrupted commits.
+        boolean followsAttempt = plan.isAppend() && attempt.number > 1;
+        List<EarlierAppend> candidates = followsAttempt ? EarlierAppend.load(output, attempt) : new ArrayList<>();
+        if (staged.dataNames().isEmpty()) {
             return null;
         }
+        sources = plan.inputs().sources(attempt);
+        InputFiles.recordResult(staged.dataNames(), sources, attempt);
         Set<Path> partitions = EarlierAppend.partitionsOf(staged.dataNames());
-        List<EarlierAppend> candidates = EarlierAppend.load(output, attempt);
         candidates.removeIf(earlier -> !earlier.sharesPartition(partitions));
         Rows rows = new Rows(staged.dataFiles(), attempt.startedMs(), System.currentTimeMillis());
         if (candidates.isEmpty() || rows.count(plan.reader()) == 0) {
@@ -79,13 +79,13 @@ final class RepeatedAppends {
                 doubt = "attempt " + earlier.receipt.attempt + " appended other columns there";
                 continue;
             }
-            InputFiles.Relation relation = InputFiles.compare(sources, attempt.startedMs(), earlier.receipt);
+            Source.Relation relation = Source.compare(sources, attempt.startedMs(), earlier.receipt);
             boolean isEqual = earlier.isRepeatedBy(rows, published, reader);
-            if (relation == InputFiles.Relation.OTHER) {
+            if (relation == Source.Relation.OTHER) {
                 if (isEqual) {
                     doubt = "attempt " + earlier.receipt.attempt + " appended the same rows from other input files";
                 }
-            } else if (relation == InputFiles.Relation.SAME && isEqual) {
+            } else if (relation == Source.Relation.SAME && isEqual) {
                 if (skip(staged, earlier, rows.count(reader))) {
                     return earlier.skipped;
                 }
@@ -115,6 +115,7 @@ final class RepeatedAppends {
             throw error;
         }
         staged.hide();
+        InputFiles.recordResult(earlier.receipt.files, sources, attempt);
         attempt.notices.warn("Skipped an append of " + rows + " rows to " + output + ", because attempt " + earlier.receipt.attempt
                 + " has committed the same rows. The skipped files stay in " + earlier.skipped.getFileName() + " for seven days. "
                 + OPT_OUT);

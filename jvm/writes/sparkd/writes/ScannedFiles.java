@@ -63,7 +63,7 @@ final class ScannedFiles {
         if (!(index instanceof PartitioningAwareFileIndex)) {
             // Delta Lake's index would start a job for a listing with other filters.
             for (String file : index.inputFiles()) {
-                modificationTimes.put(URI.create(file), InputFiles.NO_VERSION);
+                modificationTimes.put(URI.create(file), Source.NO_TIME);
             }
             return;
         }

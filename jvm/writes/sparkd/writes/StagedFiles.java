@@ -6,27 +6,37 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /** The files of a write's committed tasks. A file TASK/NAME in the staging directory is published as NAME in the output. */
 final class StagedFiles {
-    private static final String TASKS = "task_*";
+    private static final String TASKS = Names.TASK_PREFIX + "*";
 
     private Path directory;
     /** Maps each file's path in the output to its path in the staging directory. Both paths are relative. */
     private final Map<Path, Path> files = new LinkedHashMap<>();
+    private final Set<Path> directoryNames = new HashSet<>();
 
     StagedFiles(Path directory) throws IOException {
         this.directory = directory;
         for (Path task : LocalFiles.list(directory, TASKS)) {
             for (Path path : LocalFiles.listTree(task, entry -> false)) {
-                if (!LocalFiles.isDirectory(path)) {
+                if (LocalFiles.isDirectory(path)) {
+                    directoryNames.add(task.relativize(path));
+                } else {
                     files.put(task.relativize(path), directory.relativize(path));
                 }
             }
         }
+    }
+
+    /** Returns whether the write has a directory with a path that is relative to the output. */
+    boolean hasDirectory(Path name) {
+        return directoryNames.contains(name);
     }
 
     /** Returns the paths, relative to the output, of the files that contain rows. */

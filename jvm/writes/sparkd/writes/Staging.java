@@ -1,186 +1,54 @@
 package sparkd.writes;
 
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.FileTime;
-import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FileSystem;
-import org.apache.hadoop.fs.FileUtil;
+import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.mapreduce.MRJobConfig;
-import org.apache.hadoop.mapreduce.lib.output.FileOutputCommitter;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
- * The driver's steps of one DataFrame write to a file: path.
+ * The separate staging directory of one DataFrame write, as the driver uses it.
  *
  * Hadoop stages tasks in OUTPUT/_temporary/NUMBER, and Spark always uses the number 0. A commit then publishes the tasks of crashed and
- * overlapping writes too, and deletes all of _temporary. This class gives each write its own number, which the stock committers in the
- * tasks read from the job's configuration.
+ * overlapping writes too, and deletes all of _temporary. Here each write has its own number, which the stock committers in the tasks read
+ * from the job's configuration.
  */
-final class Staging {
-    static final String KEY = "spark.ha.separateStaging";
+interface Staging {
+    String KEY = "spark.ha.separateStaging";
     /** The numbers of other writers count their attempts, and are therefore smaller. */
-    static final int SMALLEST_NUMBER = 1000;
-    private static final Logger LOG = LoggerFactory.getLogger(Staging.class);
+    int SMALLEST_NUMBER = 1000;
     /** Spark sets this key for DataFrame writes. An RDD write does not send the driver's changes of the configuration to its tasks. */
-    private static final String WRITE_ID_KEY = "spark.sql.sources.writeJobUUID";
+    String WRITE_ID_KEY = "spark.sql.sources.writeJobUUID";
 
-    private final Configuration conf;
-    private final Path output;
-    private final Attempt attempt;
-    private final StagingDirectory directory;
-    private final Overwrite overwrite;
-    private final RepeatedAppends appends;
-    private IOException creationError;
-    /** Whether the output may have only a part of this write's changes. */
-    private boolean isPartial;
+    /** Publishes the files of this write's committed tasks. */
+    void commit() throws IOException;
 
-    /** Selects the write's number, and records it in the job's configuration. */
-    Staging(FileSystem files, Path output, Configuration conf, WritePlan plan, Attempt attempt) {
-        int number = ThreadLocalRandom.current().nextInt(SMALLEST_NUMBER, Integer.MAX_VALUE);
-        conf.setInt(MRJobConfig.APPLICATION_ATTEMPT_ID, number);
-        this.conf = conf;
-        this.output = output;
-        this.attempt = attempt;
-        this.directory = new StagingDirectory(files, output, number, attempt);
-        this.overwrite = new Overwrite(output, number, plan);
-        this.appends = new RepeatedAppends(output, number, conf, plan, attempt);
-    }
+    void abort() throws IOException;
 
     /** Starts a write. Returns null if the write keeps Hadoop's behavior. */
-    static Staging startIfApplicable(org.apache.hadoop.fs.Path output, Configuration conf) throws IOException {
+    static Staging startIfApplicable(Path output, Configuration conf) throws IOException {
         boolean isDataFrameWrite = output != null && conf.get(WRITE_ID_KEY) != null;
         if (!isDataFrameWrite || !Switches.isEnabled(KEY, conf)) {
             return null;
         }
         FileSystem files = output.getFileSystem(conf);
-        Path localOutput = LocalFiles.fromHadoop(files, output);
-        if (localOutput == null) {
-            return null;
+        java.nio.file.Path localOutput = LocalFiles.fromHadoop(files, output);
+        if (localOutput != null) {
+            return LocalStaging.start(files, localOutput, conf);
         }
-        if (tasksPublish(conf)) {
-            Attempt.CURRENT.notices.warn("The write to " + AbandonedWrites.tableOf(localOutput) + " uses the commit algorithm 2, so a "
-                    + "failure publishes a part of its rows, and a retry repeats them. Remove the property "
-                    + FileOutputCommitter.FILEOUTPUTCOMMITTER_ALGORITHM_VERSION + ".");
-        }
-        WritePlan plan = RunningQuery.findWrite(localOutput);
-        Staging staging = new Staging(files, localOutput, conf, plan, Attempt.CURRENT);
-        staging.start(CommitProtocol.takeDeferredDeletions(plan));
-        return staging;
+        return HdfsStaging.SCHEME.equals(files.getUri().getScheme()) ? HdfsStaging.start(files, output, conf, Attempt.CURRENT) : null;
     }
 
-    /** Returns whether each task publishes its own files, as with Hadoop's commit algorithm 2. */
-    static boolean tasksPublish(Configuration conf) {
-        return conf.getInt(FileOutputCommitter.FILEOUTPUTCOMMITTER_ALGORITHM_VERSION, 1) != 1;
+    /** Selects a write's number, and records it in the job's configuration. */
+    static int assignNumber(Configuration conf) {
+        int number = ThreadLocalRandom.current().nextInt(SMALLEST_NUMBER, Integer.MAX_VALUE);
+        conf.setInt(MRJobConfig.APPLICATION_ATTEMPT_ID, number);
+        return number;
     }
 
-    /** Creates the staging directory. The commit will delete the current content of the directories in `replaced`. */
-    void start(List<Path> replaced) throws IOException {
-        try {
-            directory.create();
-        } catch (IOException error) {
-            // As with Hadoop's committer, the tasks still start. Their error explains a path that the hosts do not share.
-            LOG.error("Cannot create the staging directory {}: {}", directory.path, error.toString());
-            creationError = error;
-            return;
-        }
-        try {
-            overwrite.start(directory, replaced);
-        } catch (IOException error) {
-            // Spark does not abort a write whose setup has failed.
-            abort();
-            throw error;
-        }
-    }
-
-    /** Publishes the files of this write's committed tasks, unless an earlier attempt has published the same rows. */
-    void commit() throws IOException {
-        if (creationError != null) {
-            throw new IOException("Cannot create a staging directory in " + output + ". Check the permissions there.", creationError);
-        }
-        StagedFiles staged = directory.close();
-        overwrite.requireClaim();
-        AbandonedWrites.forgetAttempt(output, attempt);
-        Path skipped = appends.skipIfRepeated(staged);
-        FileTime started;
-        if (skipped == null) {
-            started = directory.beginCommit(staged);
-            publish(staged);
-            publishSuccess(directory.committing);
-            FileUtil.fullyDelete(directory.committing.toFile());
-        } else {
-            started = Files.getLastModifiedTime(skipped);
-            publishSuccess(skipped);
-        }
-        directory.remove();
-        AbandonedWrites.removeFrom(output, started, attempt);
-    }
-
-    /** Publishes the new files before it deletes the replaced files, so that a crash loses no row. */
-    private void publish(StagedFiles staged) throws IOException {
-        isPartial = true;
-        try {
-            appends.recordReceipt(staged, directory);
-            overwrite.removeSuccess();
-            staged.publish(output);
-            overwrite.releaseClaim();
-        } catch (IOException error) {
-            rollBack(staged, error);
-            throw new IOException("The commit to " + output + " failed, and published no rows: " + error, error);
-        }
-        try {
-            overwrite.deleteReplaced();
-        } catch (IOException error) {
-            throw partialCommit("has the new rows and a part of the replaced rows", error);
-        }
-        isPartial = false;
-    }
-
-    private void rollBack(StagedFiles staged, IOException cause) throws IOException {
-        try {
-            staged.withdraw(output);
-            appends.removeReceipt();
-        } catch (IOException error) {
-            cause.addSuppressed(error);
-            throw partialCommit("may have a part of the write's rows", cause);
-        }
-        isPartial = false;
-    }
-
-    private IOException partialCommit(String state, IOException cause) {
-        return new IOException("The commit failed, and " + output + " " + state + ": " + cause + ". " + directory.committing
-                + " marks the incomplete commit, and has the files that were not published.", cause);
-    }
-
-    /** Replaces _SUCCESS by a rename, because another account may own that file. The rows are published, so the write must not fail. */
-    private void publishSuccess(Path staging) {
-        if (!conf.getBoolean(FileOutputCommitter.SUCCESSFUL_JOB_OUTPUT_DIR_MARKER, true)) {
-            return;
-        }
-        try {
-            // Truncating the empty file sets its modification time to the time of the commit.
-            Files.write(staging.resolve(Names.SUCCESS), new byte[0]);
-            for (Path file : LocalFiles.list(staging, "{" + Names.SUCCESS + ",." + Names.SUCCESS + ".crc}")) {
-                Files.move(file, output.resolve(file.getFileName()), StandardCopyOption.ATOMIC_MOVE);
-            }
-        } catch (IOException error) {
-            LOG.warn("Cannot write {}: {}", output.resolve(Names.SUCCESS), error.toString());
-        }
-    }
-
-    /** Removes all that this write has created, unless it is the sign of an incomplete commit. Never fails. */
-    void abort() {
-        if (!isPartial) {
-            FileUtil.fullyDelete(directory.committing.toFile());
-        }
-        overwrite.abort();
-        AbandonedWrites.forgetAttempt(output, attempt);
-        directory.remove();
-        directory.removeCreatedDirectories();
+    static IOException deleted(Object directory) {
+        return new IOException("Another writer has deleted the staging directory " + directory + ", so no rows were published. The cause "
+                + "can be an overwrite, an RDD write, or a write by a driver without " + KEY + ". Run this write again.");
     }
 }

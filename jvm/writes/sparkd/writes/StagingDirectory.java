@@ -122,7 +122,7 @@ final class StagingDirectory {
         // Only the removal of the link proves that it existed, because a network file system caches its attributes.
         boolean wasAttached = isLinked ? Files.isSymbolicLink(link) && link.toFile().delete() : link.toFile().renameTo(path.toFile());
         if (!wasAttached) {
-            throw deleted();
+            throw Staging.deleted(link);
         }
         StagedFiles staged = new StagedFiles(path);
         requireMarker(path);
@@ -134,7 +134,7 @@ final class StagingDirectory {
         try {
             staged.rename(committing);
         } catch (NoSuchFileException error) {
-            throw deleted();
+            throw Staging.deleted(link);
         }
         requireMarker(committing);
         return Files.getLastModifiedTime(committing.resolve(Names.SUCCESS));
@@ -143,13 +143,8 @@ final class StagingDirectory {
     /** AbandonedWrites deletes this marker before any other file. */
     private void requireMarker(Path directory) throws IOException {
         if (!Files.exists(directory.resolve(Names.SUCCESS))) {
-            throw deleted();
+            throw Staging.deleted(link);
         }
-    }
-
-    private IOException deleted() {
-        return new IOException("Another writer has deleted the staging directory " + link + ", so no rows were published. The cause can "
-                + "be an RDD write, or a write by a driver without " + Staging.KEY + ". Run this write again.");
     }
 
     /** Removes the link and the directory, but not `committing`. Also removes _temporary if no other write uses it. Never fails. */

@@ -1,4 +1,4 @@
-"""partition.py DIRECTORY TIME: overwrite the partition of a scheduled time with 100,000 numbers. The write takes at least 20 s."""
+"""partition.py DIRECTORY TIME: add 100,000 numbers for a scheduled time with two plain appends. The second takes at least 20 s."""
 
 import sys
 import time
@@ -8,17 +8,19 @@ from pathlib import Path
 from pyspark.sql import SparkSession
 
 directory = Path(sys.argv[1])
-partition = f"scheduled={int(datetime.fromisoformat(sys.argv[2]).timestamp())}"
+scheduled = int(datetime.fromisoformat(sys.argv[2]).timestamp())
 
 
 def slowly(number):
-    # The first task has committed its file by then, so a fault leaves a partial write behind.
-    if number == 60_000:
-        (directory / f"writing-{partition}").touch()
+    # The first append and a task of the second have committed by then, so a retry meets both a committed and a partial write.
+    if number == 80_000:
+        (directory / f"writing-{scheduled}").touch()
         time.sleep(20)
     return number
 
 
 spark = SparkSession.builder.getOrCreate()
-numbers = spark.sparkContext.range(100_000, numSlices=4).map(lambda number: (slowly(number),))
-spark.createDataFrame(numbers, "value long").write.mode("overwrite").json(str(directory / "rows" / partition))
+for first in (0, 50_000):
+    numbers = spark.sparkContext.range(first, first + 50_000, numSlices=4).map(lambda number: (slowly(number), scheduled))
+    rows = spark.createDataFrame(numbers, "value long, scheduled long")
+    rows.write.json(str(directory / "rows"), mode="append", partitionBy="scheduled")
