@@ -2,8 +2,10 @@
 
 import json
 import os
+import subprocess
 
 import pytest
+from data_servers import block
 from helper_files import HELPERS
 from local_path_jobs import submit
 from spark_programs import home_of
@@ -99,6 +101,38 @@ SparkSession.builder.getOrCreate().range(int(sys.argv[1 + attempt])).write.parqu
 if attempt == 1:
     os.kill(os.getpid(), signal.SIGKILL)
 """
+#: A Derby database on the shared directory is the lasting catalog.
+CATALOG = """
+import os, signal, sys, threading, time
+from pathlib import Path
+from pyspark.sql import SparkSession, functions
+
+base = Path(sys.argv[1])
+builder = SparkSession.builder.enableHiveSupport().config("spark.sql.warehouse.dir", base)
+spark = builder.config("spark.hadoop.javax.jdo.option.ConnectionURL", f"jdbc:derby:{base}/catalog;create=true").getOrCreate()
+spark.range(100).write.saveAsTable("created", mode="append")
+spark.sql("CREATE TABLE IF NOT EXISTS hive (id LONG) STORED AS TEXTFILE")
+spark.sql("CREATE TABLE IF NOT EXISTS orders (id LONG, day STRING) USING parquet PARTITIONED BY (day)")
+
+
+def replace_day(rows, day):
+    exec(sys.argv[2], {"spark": spark, "functions": functions, "rows": rows, "day": day})
+
+
+rows = spark.range(1000, numPartitions=2)
+if os.environ["SPARKD_ATTEMPT"] == "1":
+    replace_day(spark.range(7), "2027-01-01")
+    never_ends = rows.where("id < 999 OR java_method('java.lang.Thread', 'sleep', id * 1000) IS NULL")
+    threading.Thread(target=never_ends.write.insertInto, args=["hive"]).start()
+    threading.Thread(target=replace_day, args=[never_ends, "2027-01-02"]).start()
+    while len([*base.glob("hive/.hive-staging*/*/_temporary/*/task_*"), *base.glob("orders/.spark-staging-*/_temporary/*/task_*")]) < 2:
+        time.sleep(0.1)
+    os.kill(spark._jvm.ProcessHandle.current().pid(), signal.SIGKILL)
+    os.kill(os.getpid(), signal.SIGKILL)
+rows.write.insertInto("hive")
+replace_day(rows, "2027-01-02")
+print(*(spark.table(name).count() for name in ("created", "hive", "orders")))
+"""
 
 
 @pytest.fixture
@@ -136,6 +170,11 @@ def test_a_retry_skips_a_committed_append_and_the_status_names_it(cluster):
     assert notice in done.stderr
     assert all(file.parent == table for file in table.rglob("*.parquet")), "a recursive pattern selects no skipped file"
 
+    (skipped,) = table.glob("_skipped-*")
+    recovery = block("Repeated appends", "sh", {"_skipped-NUMBER-N": skipped.name}, "reference/writes.md")
+    subprocess.run(["sh", "-c", recovery], cwd=table, check=True)
+    assert ids(table) == sorted([*range(1000)] * 2)
+
 
 @pytest.mark.gate
 @all_versions
@@ -166,6 +205,19 @@ def test_failed_and_killed_writes_keep_the_old_rows_and_block_no_retry(cluster):
     for case, (cause, rows) in FAILED_WRITES.items():
         error, count = results[case]
         assert (count, bool(error), cause in error) == (rows, bool(cause), True), f"{case}: {error}"
+
+
+@pytest.mark.gate
+@all_versions
+def test_tables_of_a_lasting_catalog_have_the_right_rows_after_a_retry(cluster):
+    recipe = block("Overwrite a partition of a table", "python")
+    done, driver = run(cluster, CATALOG, "--retries", "1", "--", cluster.shared, recipe)
+
+    assert (driver["attempt"], done.stdout.splitlines()[-1]) == (2, "100 1000 1007")
+    assert [*cluster.shared.glob("*/.hive-staging*"), *cluster.shared.glob("*/.spark-staging-*")] == []
+    skipped, unchecked = driver["notices"]
+    assert f"Skipped an append of 100 rows to {cluster.shared}/created" in skipped
+    assert "Attempt 2 appends to the Hive table spark_catalog.default.hive" in unchecked
 
 
 @pytest.mark.gate
