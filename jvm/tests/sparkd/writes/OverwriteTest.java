@@ -41,6 +41,14 @@ class OverwriteTest {
         assertEquals(List.of("second"), rows(table));
     }
 
+    static void testAnOverwriteRemovesTheFilesOfAKilledOverwrite(Path table) throws Exception {
+        for (Write killed : List.of(overwrite(table), partition(table, "day=1"))) {
+            killed.stage("day=1/killed");
+            overwrite(table).stage("new").commit();
+            assertEquals(List.of(), hiddenNames(table));
+        }
+    }
+
     static void testOnlyOverwritesOfTheSameRowsConflict(Path table) throws Exception {
         Write whole = overwrite(table).stage("day=1/whole");
         Write superseded = partition(table, "day=1").stage("day=1/superseded");

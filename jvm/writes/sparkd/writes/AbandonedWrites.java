@@ -93,6 +93,12 @@ final class AbandonedWrites {
         remove(table, NEVER, attempt);
     }
 
+    /** Removes the staging directory of a write that cannot commit. Never fails. */
+    static void removeStaging(Path table, String number) {
+        FileUtil.fullyDelete(table.resolve(Names.TEMPORARY).resolve(number).toFile());
+        FileUtil.fullyDelete(table.resolve(Names.STAGING_PREFIX + number).toFile());
+    }
+
     private static void remove(Path table, FileTime cutoff, Attempt attempt) {
         Path temporary = table.resolve(Names.TEMPORARY);
         try {

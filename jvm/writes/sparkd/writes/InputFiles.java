@@ -6,6 +6,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.nio.file.Paths;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -48,12 +49,19 @@ final class InputFiles {
      */
     List<Source> sources(Attempt attempt) throws IOException {
         List<Source> sources = new ArrayList<>();
+        // Resolving the links of each file would be slow on a network file system.
+        Map<Path, Path> uploadedDirectories = new HashMap<>();
         for (Map.Entry<URI, Long> input : modificationTimes.entrySet()) {
             URI file = input.getKey();
-            String name = isLocal(file) ? file.getPath() : file.toString();
-            Path uploaded = isLocal(file) ? attempt.relativeToDriver(Paths.get(name)) : null;
-            if (uploaded != null) {
-                name = "./" + uploaded;
+            String name = file.toString();
+            Path uploaded = null;
+            if (isLocal(file)) {
+                Path path = Paths.get(file.getPath());
+                if (!uploadedDirectories.containsKey(path.getParent())) {
+                    uploadedDirectories.put(path.getParent(), attempt.relativeToDriver(path.getParent()));
+                }
+                uploaded = uploadedDirectories.get(path.getParent());
+                name = uploaded == null ? path.toString() : "./" + uploaded.resolve(path.getFileName());
             }
             String origin = ORIGINS.get(writeIdOf(name));
             Source source = new Source();

@@ -80,8 +80,8 @@ final class LocalStaging implements Staging {
         if (creationError != null) {
             throw new IOException("Cannot create a staging directory in " + output + ". Check the permissions there.", creationError);
         }
-        StagedFiles staged = directory.close();
         overwrite.requireClaim();
+        StagedFiles staged = directory.close();
         AbandonedWrites.forgetAttempt(output, attempt);
         Path skipped = appends.skipIfRepeated(staged);
         FileTime started;
@@ -95,6 +95,7 @@ final class LocalStaging implements Staging {
             publishSuccess(skipped);
         }
         directory.remove();
+        overwrite.removeSuperseded();
         AbandonedWrites.removeFrom(output, started, attempt);
     }
 

@@ -33,7 +33,7 @@ final class Names {
     }
 
     static boolean isClaim(Path path) {
-        return of(path).startsWith(CLAIM_PREFIX);
+        return of(path).matches(CLAIM_PREFIX + "\\d+");
     }
 
     /** Returns whether a path belongs to a write that is running, or that has crashed before its commit. */

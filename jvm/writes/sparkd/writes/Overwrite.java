@@ -22,6 +22,8 @@ final class Overwrite {
     private final Path claim;
     /** The paths that the commit deletes, with each directory before its content. */
     private final List<Path> replaced = new ArrayList<>();
+    /** The claims of other overwrites that this write has deleted. */
+    private final List<Path> revoked = new ArrayList<>();
 
     Overwrite(Path output, int number, WritePlan plan) {
         this.output = output;
@@ -52,8 +54,8 @@ final class Overwrite {
             paths.addAll(LocalFiles.list(partition.getParent(), Names.CLAIM_PREFIX + "*"));
         }
         for (Path path : paths) {
-            if (Names.isClaim(path) && !path.equals(claim)) {
-                Files.deleteIfExists(path);
+            if (Names.isClaim(path) && !path.equals(claim) && Files.deleteIfExists(path)) {
+                revoked.add(path);
             }
         }
     }
@@ -121,6 +123,16 @@ final class Overwrite {
             } else {
                 Files.deleteIfExists(path);
             }
+        }
+    }
+
+    /** Removes the staged files of the overwrites that this write has superseded, which may have been killed. Never fails. */
+    void removeSuperseded() {
+        for (Path other : revoked) {
+            String number = Names.of(other).substring(Names.CLAIM_PREFIX.length());
+            // The claim of a static partition is in the partition's directory, and its staging directory is in the table.
+            AbandonedWrites.removeStaging(other.getParent(), number);
+            AbandonedWrites.removeStaging(output, number);
         }
     }
 
