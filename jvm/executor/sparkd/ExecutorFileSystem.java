@@ -3,6 +3,7 @@ package sparkd;
 import java.io.File;
 import java.io.FileNotFoundException;
 import java.io.IOException;
+import org.apache.hadoop.fs.FSDataInputStream;
 import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileStatus;
 import org.apache.hadoop.fs.LocalFileSystem;
@@ -12,7 +13,7 @@ import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.util.Progressable;
 
 /**
- * The file: file system of an executor. It applies WriteCheck, and reads the driver's uploaded files from the executor's copy.
+ * The file: file system of an executor. It reads uploaded files from the executor's copy, and applies CopyCheck and WriteCheck.
  *
  * Hadoop selects the last class that META-INF/services registers for a scheme, unless fs.file.impl is set.
  */
@@ -27,6 +28,14 @@ public class ExecutorFileSystem extends LocalFileSystem {
             throws IOException {
         WriteCheck.check(makeQualified(path).toUri().getPath());
         return super.create(path, mode, overwrite, buffer, replication, block, progress);
+    }
+
+    @Override
+    public FSDataInputStream open(Path path, int buffer) throws IOException {
+        if (Raw.isRedirected(path)) {
+            CopyCheck.check(path.toUri().getPath());
+        }
+        return super.open(path, buffer);
     }
 
     private static class Raw extends RawLocalFileSystem {
@@ -51,7 +60,11 @@ public class ExecutorFileSystem extends LocalFileSystem {
 
         @Override
         public FileStatus[] listStatus(Path path) throws IOException {
-            if (!isRedirected(path) || pathToFile(path).isDirectory()) {
+            if (!isRedirected(path)) {
+                return super.listStatus(path);
+            }
+            CopyCheck.check(path.toUri().getPath()); // An old listing would omit the files and bytes that the driver has added.
+            if (pathToFile(path).isDirectory()) {
                 return super.listStatus(path);
             }
             if (!pathToFile(path).exists()) {

@@ -60,6 +60,7 @@ def test_reads_work_and_writes_deliver_all_rows_or_fail(tmp_path, line):
         assert f"{cluster.private}/{name} is not shared between this executor's host, 127.0.0.1, and the driver's host" in error
     assert "/job/out/result is not shared" in found.pop("relative")
     assert "/job/generated was not uploaded" in found.pop("not uploaded")
+    assert "/job/early.txt was changed after the upload" in found.pop("changed")
     assert found == {
         "own file system": 100,
         "read": 200,
@@ -72,6 +73,36 @@ def test_reads_work_and_writes_deliver_all_rows_or_fail(tmp_path, line):
     }
     assert "uploaded files: early.txt." in done.stderr
     assert "used no executors" not in done.stderr
+
+
+@pytest.mark.gate
+@pytest.mark.parametrize("line", ["4.3", "3.5"])
+def test_a_read_fails_if_the_driver_has_changed_the_uploaded_file(tmp_path, line):
+    from pyarrow import parquet, table
+
+    files = dict.fromkeys(("same-size.csv", "touched.csv", "deleted.csv", "current/a.csv"), "old\n" * 100)
+    files |= {"main.py": (HELPERS / "changed_uploads_job.py").read_text(), "next/a.csv": "new\n" * 100}
+    files |= {f"days/day={day}/a": "old\n" for day in range(40)}
+    with cluster_of(tmp_path, line, workers=2) as cluster:
+        for name in ("old", "new"):
+            parquet.write_table(table({"value": [name] * 100}), cluster.laptop / f"{name}.parquet")
+        found = json.loads(submit(cluster, files).stdout)
+    errors = dict.fromkeys(("same size and time", "ignoring bad files", "rdd", "whole files"), "same-size.csv was changed")
+    errors |= {"deleted": "deleted.csv was deleted", "renamed directory": "current/a.csv was changed"}
+    errors |= {"parquet": "old.parquet was changed", "listing with a new file": "days/day=7 was changed"}
+    for name, error in errors.items():
+        assert f"/job/{error} after the upload" in str(found.pop(name)), name
+    readable = ("before the change", "open", "restored", "touched", "parquet before the change", "added file")
+    assert found == dict.fromkeys(readable, 100) | {"listing with a hidden file": 40}
+
+
+@pytest.mark.gate
+def test_executors_read_the_uploads_of_a_driver_that_cannot_report_changes(tmp_path):
+    """Such a driver has no endpoint for the comparison, like a driver of release 0.7.0."""
+    program = "import pyspark\nprint(pyspark.SparkContext().textFile('rows').count())"
+    with cluster_of(tmp_path, "4.3", workers=2) as cluster:
+        done = submit(cluster, {"main.py": program, "rows": "row\n" * 100}, "--conf", "spark.metrics.staticSources.enabled=false")
+    assert done.stdout == "100\n"
 
 
 @pytest.mark.gate

@@ -40,6 +40,8 @@ log = logging.getLogger(__name__)
 
 #: The executors' environment variable with the working directory of a driver that has uploads.
 JOB_VARIABLE = "SPARKD_JOB_DIR"
+#: This property starts DriverFiles.java in a driver, so that executors can compare their copies with the driver's files.
+DRIVER_FILES_PROPERTY = "spark.metrics.conf.driver.source.sparkd-uploads.class"
 #: The directories into which Spark unpacks the project and its packages on an executor. The project comes first on PYTHONPATH.
 ON_EXECUTOR = {"directory": staged_files.PROJECT, "packages": staged_files.PACKAGES}
 #: Maximum bytes that one archive may unpack to.
@@ -110,6 +112,7 @@ async def place_uploads(
     if shipped:
         properties["spark.archives"] = _joined(",", properties.get("spark.archives"), *shipped)
     properties[f"spark.executorEnv.{JOB_VARIABLE}"] = str(await fetch.in_thread(job.resolve))
+    properties[DRIVER_FILES_PROPERTY] = "sparkd.uploads.DriverFiles"
     resource = description.resource
     if resource and (path := local_directory(resource)) and not path.is_absolute():
         resource = "local:" + (job / path).as_uri().removeprefix("file:")  # A local: resource is used in place, next to its modules.
