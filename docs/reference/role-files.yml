@@ -90,6 +90,7 @@ spark:
     task: configure.yml
     from: [plugins/module_utils/install/spark_files.py:spark_files]
   - paths: [/opt/spark/current/extra-jars/]
+    note: "With the Apache daemons, the directory also contains sparkd-writes.jar."
     task: configure.yml
     from: [plugins/module_utils/install/spark_extras.py:jar_entries, plugins/module_utils/install/spark_files.py:_connector_files]
   - paths: [/opt/spark/current/sbin/spark-service.sh, /opt/spark/current/sbin/spark-command.sh]

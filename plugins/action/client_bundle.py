@@ -104,8 +104,10 @@ class ActionModule(HostAction):
         templates = [*TEMPLATES, *([PROXY_UNIT] if "token" in files and submits else []), *([PYTHON_CHECK] if python.default else [])]
         if python.environment:
             files[REQUIREMENTS] = pythons.requirements_text(python).encode()
-        if submits and variables["spark_daemons"] == "sparkd":
+        if submits and settings.includes_writes_jar(variables):
             files[writes_jar.NAME] = Path(writes_jar.PATH).read_bytes()
+        elif submits:
+            Display().warning(settings.NO_WRITES_JAR)
         if writes_jar.NAME in files or adaptive_defaults.PROPERTY in properties:
             files |= {file: Path(python_site.__file__).with_name(file).read_bytes() for file in SITE_FILES}
         if variables["cluster_connect"] and (granted.connect if secure else submits):

@@ -45,7 +45,8 @@ class ActionModule(HostAction):
         """Compute all files on the controller, upload the jars that differ, and write everything else with one module call."""
         variables = self.variables
         self.mark_encrypted(*MAY_BE_ENCRYPTED)
-        jars = spark_extras.jar_paths(spark_extras.jars(variables["spark_extra_jars"]), variables)
+        wanted = [*spark_extras.jars(variables["spark_extra_jars"]), *spark_extras.built_in_jars(variables)]
+        jars = spark_extras.jar_paths(wanted, variables)
         is_forecast = self._task.check_mode and "__spark_connectors" not in self.task_vars  # Preflight predicts restarts without jars.
         lock = variables["__spark_connectors"]["lock"] if connectors.selected(variables) and not is_forecast else {}
         own = set(map(spark_extras.artifact, jars))  # An extra jar replaces a connector's jar of the same library.

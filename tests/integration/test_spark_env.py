@@ -550,6 +550,12 @@ def test_a_jar_next_to_the_inventory_is_uploaded_and_linked(rendered: Path) -> N
     assert json.loads((rendered / "user.json").read_text())[f"{home}/jars/driver.jar"]["target"] == "../extra-jars/driver.jar"
 
 
+def test_only_the_apache_daemons_get_the_jar_for_writes_in_sparks_own_directory(rendered: Path) -> None:
+    link = f"/opt/spark/spark-4.3.0/jars/{writes_jar.NAME}"
+    assert json.loads((rendered / "zookeeper.json").read_text())[link]["target"] == f"../extra-jars/{writes_jar.NAME}"
+    assert link not in json.loads((rendered / "sparkd.json").read_text())
+
+
 def test_a_changed_secret_changes_spark_env(rendered: Path) -> None:
     assert "digest" in (rendered / "rest.spark-env.sh").read_text(), "the daemons restart when spark-env.sh changes"
     assert "daemon-secrets" not in (rendered / "zookeeper.spark-env.sh").read_text()

@@ -143,6 +143,17 @@ def test_a_bundle_with_the_recommended_defaults_extends_pyspark(tmp_path: Path) 
     assert (bundle / writes_jar.NAME).read_bytes() == Path(writes_jar.PATH).read_bytes()
 
 
+def test_a_bundle_for_the_apache_daemons_has_the_jar_for_writes_unless_it_would_replace_the_workers_class_path(tmp_path: Path) -> None:
+    bundle = tmp_path / "bundle"
+    code, output = play(tmp_path, spark_daemons="apache")
+    assert code == 0, output
+    assert Path(environment(bundle)[writes_jar.VARIABLE]).read_bytes() == Path(writes_jar.PATH).read_bytes()
+
+    code, output = play(tmp_path, spark_daemons="apache", spark_environment_lines=["export SPARK_DIST_CLASSPATH=$(hadoop classpath)"])
+    assert code == 0 and writes_jar.NAME in output, output
+    assert writes_jar.VARIABLE not in environment(bundle)
+
+
 def test_a_bundle_copies_the_deployed_portable_defaults_and_names_the_others(tmp_path: Path) -> None:
     deploy(tmp_path)
     (tmp_path / "portable-defaults.conf").write_text("spark.sql.session.timeZone Pacific/Apia\nspark.sql.shuffle.partitions 2\n")

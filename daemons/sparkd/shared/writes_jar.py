@@ -1,7 +1,8 @@
 """Add the jar that protects writes to a shared directory to the class path of Spark's JVMs. No I/O.
 
 The jar activates itself, so no Spark property names its classes. See jvm/writes/sparkd/writes/Activation.java. It is passed in
-SPARK_DIST_CLASSPATH, because a job's own --jars and --driver-class-path would replace a property's value.
+SPARK_DIST_CLASSPATH, because a job's own --jars and --driver-class-path would replace a property's value. Hosts with the Apache
+daemons have it in SPARK_HOME/jars instead.
 """
 
 from __future__ import annotations

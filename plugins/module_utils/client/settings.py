@@ -18,6 +18,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.softwa
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.portability import DAEMON_PREFIXES, is_inheritable
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.sizes import cores_for_tasks
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import writes_jar
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import MARKER, configured
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY
 
@@ -25,6 +26,11 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.
 BUNDLE = "${env:SPARK_CONF_DIR}"
 #: The prefixes of the properties that belong to a bundle itself, and that the cluster's current defaults do not replace.
 _OWN_PREFIXES = ("spark.ssl.ui.", f"spark.executorEnv.{python_packages.VARIABLE}", REDACTION_KEY, MARKER)
+NO_WRITES_JAR = (
+    f"The bundle lacks {writes_jar.NAME}, because the jar would replace the inventory's {writes_jar.VARIABLE} in cluster mode. "
+    "Retried or overlapping appends in client mode can repeat or lose rows. "
+    f"To protect them, copy SPARK_HOME/extra-jars/{writes_jar.NAME} from a host to the client's SPARK_HOME/jars."
+)
 
 
 def properties(
@@ -89,3 +95,15 @@ def omitted_notice(variables: Mapping[str, Any], bundle: Mapping[str, str]) -> s
         f"Client-mode drivers of this bundle do not get these entries of spark_defaults: {names}. A bundle copies only deployed "
         "defaults that are not secret and do not depend on a host. If such a driver needs an entry, set it in client_spark_defaults."
     )
+
+
+def includes_writes_jar(variables: Mapping[str, Any]) -> bool:
+    """Return whether a bundle may add the jar for writes to SPARK_DIST_CLASSPATH.
+
+    spark-submit sends that variable with a driver in cluster mode, and an Apache worker then ignores its own value.
+    """
+    if spark_config.is_sparkd(variables):
+        return True
+    # The client role does not load the defaults of these two variables.
+    environment = [variables.get(name) for name in ("spark_environment", "spark_environment_lines")]
+    return writes_jar.VARIABLE not in str(environment)

@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import writes_jar
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.class_archive import FIRST_JAR
 
 #: The file in spark_conf_dir that lists the files of spark_conf_files, so that a later run can remove them.
@@ -94,6 +95,15 @@ def jars(given: Iterable[Any] | None) -> list[Jar]:
     return list(dict.fromkeys(found))
 
 
+def built_in_jars(variables: Mapping[str, Any]) -> list[Jar]:
+    """Return this project's jars that are installed like entries of spark_extra_jars.
+
+    The Apache daemons need the jar for writes in jars/. A submission's SPARK_DIST_CLASSPATH replaces the value of an Apache worker, and
+    a new variable in spark-env.sh would restart the workers, which kills their executors.
+    """
+    return [Jar(writes_jar.NAME, writes_jar.PATH)] if variables["spark_daemons"] == "apache" else []
+
+
 def _jar(where: str, given: Any) -> Jar:
     entry = given if isinstance(given, Mapping) else {"src": given}
     _reject_unknown_keys(where, entry, ("src", "url", "checksum", "name", "versions"))
@@ -150,10 +160,12 @@ def artifact(path: str) -> str:
 def kept_jars(wanted: Iterable[str], state: HostState, pruned: Collection[str]) -> list[str]:
     """Return the installed jars that stay without an entry, because applications of a former spark_version may need them.
 
-    `pruned` are the directories of the Spark versions that keep no such jars.
+    `pruned` are the directories of the Spark versions that keep no such jars. The jar for writes is never kept, because it would hide
+    sparkd's own copy.
     """
     replaced = set(map(artifact, wanted))
-    return [path for path in state.jars if path.rsplit("/", 2)[0] not in pruned and artifact(path) not in replaced]
+    candidates = [path for path in state.jars if not path.endswith(f"/{writes_jar.NAME}")]
+    return [path for path in candidates if path.rsplit("/", 2)[0] not in pruned and artifact(path) not in replaced]
 
 
 def jar_entries(digests: Mapping[str, str], state: HostState, pruned: Collection[str] = ()) -> tuple[list[str], list[dict[str, Any]]]:

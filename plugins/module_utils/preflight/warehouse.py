@@ -52,10 +52,9 @@ def _overlapping_appends(inventory: Inventory) -> Iterator[Problem]:
         mappings = [inventory.get(hosts[0], "spark_defaults")]
         mappings += [inventory.get(host, "spark_connect_properties") for host in inventory.members(GROUP)]
         catalogs = [written(as_dict(mapping) or {}).get("spark.sql.catalogImplementation") for mapping in mappings]
-        # sparkd's drivers have a separate staging directory for each write, but only on file: paths.
-        unprotected = ("hdfs:",) if inventory.get(hosts[0], "spark_daemons") == "sparkd" else ("/", "hdfs:")
+        # Drivers have a separate staging directory for each write, but only on file: paths.
         has_catalog = "hive" in catalogs or catalog_settings.url_of(inventory.values[hosts[0]])
-        if has_catalog and str(value).startswith(unprotected):
+        if has_catalog and str(value).startswith("hdfs:"):
             problem = "Overlapping appends to one table in this warehouse can lose rows, although both report success."
             fix = "run one writer at a time, or use Iceberg on a Spark version that has it (see docs/data.md)."
             yield Problem(hosts, VARIABLE, show(VARIABLE, value), problem, fix, warning=True)

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.action import spark_configuration
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import writes_jar
 
 
 class ActionModule(spark_configuration.ActionModule):
@@ -17,6 +18,11 @@ class ActionModule(spark_configuration.ActionModule):
         """Save the entries by path, and report all of them as changed."""
         self.result["paths"] = [entry["path"] for entry in files]
         Path(self._task.args["dest"]).write_text(json.dumps({entry["path"]: entry for entry in files}))
+
+    def _upload(self, source: Path, dest: str) -> None:
+        """Upload only a test's own jars, because most tests keep the default spark_install_root, which is outside their directory."""
+        if source.name != writes_jar.NAME:
+            super()._upload(source, dest)
 
     def _ensure_users(self, files: Sequence[Mapping[str, Any]]) -> None:
         """Do nothing, because a test must not create accounts on the controller."""

@@ -45,10 +45,11 @@ def test_a_former_spark_version_keeps_its_jars_unless_another_release_replaces_t
     former, extra = tmp_path / "spark-3.5.9", tmp_path / "spark-3.4.4"
     for home, name in ((former, "hadoop-aws-3.3.4"), (former, "postgresql-42.1"), (extra, "unlisted")):
         write(home / f"extra-jars/{name}.jar", "jar")
+    write(former / "extra-jars/sparkd-writes.jar", "jar")
     (former / "conf").symlink_to("/etc/spark")
     state = spark_extras.parse_state(subprocess.getoutput(spark_extras.state_query("/none", [str(former), str(extra)], [], str(tmp_path))))  # noqa: S605
     _, entries = spark_extras.jar_entries({f"{former}/extra-jars/org.postgresql@postgresql-42.7.jar": SHA256}, state, state.never_main)
-    assert {Path(entry["path"]).stem for entry in entries if entry["state"] == "absent"} == {"postgresql-42.1", "unlisted"}
+    assert {Path(entry["path"]).stem for entry in entries if entry["state"] == "absent"} == {"postgresql-42.1", "sparkd-writes", "unlisted"}
 
 
 def test_an_existing_jar_is_never_replaced(tmp_path: Path) -> None:

@@ -26,20 +26,15 @@ def test_preflight_warns_if_a_connect_server_has_executors_on_other_hosts() -> N
     assert not list(warehouse.check(inventory({**WITH, "spark_workers": ["edge"]})))
 
 
-@pytest.mark.parametrize(("location", "count"), [("/mnt/t", 1), ("hdfs://host/t", 1), ("s3a://b/t", 0)])
-def test_preflight_warns_about_overlapping_appends_to_a_shared_catalogs_tables(location: str, count: int) -> None:
-    given = {"spark_warehouse_dir": location, "spark_defaults": {"spark.sql.catalogImplementation": "hive"}}
+@pytest.mark.parametrize("daemons", ["sparkd", "apache"])
+@pytest.mark.parametrize(("location", "count"), [("/mnt/t", 0), ("hdfs://host/t", 1), ("s3a://b/t", 0)])
+def test_preflight_warns_about_overlapping_appends_to_a_shared_catalogs_tables(daemons: str, location: str, count: int) -> None:
+    given = {"spark_daemons": daemons, "spark_warehouse_dir": location, "spark_defaults": {"spark.sql.catalogImplementation": "hive"}}
     assert [(found.variable, found.warning) for found in warehouse.check(inventory(LAB, given))] == [("spark_warehouse_dir", True)] * count
 
 
-@pytest.mark.parametrize(("location", "count"), [("/mnt/t", 0), ("hdfs://host/t", 1)])
-def test_sparkd_separates_the_appends_only_on_a_mounted_directory(location: str, count: int) -> None:
-    given = {"spark_daemons": "sparkd", "spark_warehouse_dir": location, "spark_defaults": {"spark.sql.catalogImplementation": "hive"}}
-    assert len(list(warehouse.check(inventory(LAB, given)))) == count
-
-
 def test_preflight_warns_about_overlapping_appends_of_connect_sessions() -> None:
-    given = {"spark_warehouse_dir": "/mnt/t", "spark_connect_properties": {"spark.sql.catalogImplementation": "hive"}}
+    given = {"spark_warehouse_dir": "hdfs://host/t", "spark_connect_properties": {"spark.sql.catalogImplementation": "hive"}}
     groups = {"spark_masters": ["a"], "spark_workers": ["a"], "spark_connect": ["a"]}
     assert [(found.variable, found.warning) for found in warehouse.check(inventory(groups, given))] == [("spark_warehouse_dir", True)]
 
