@@ -10,7 +10,6 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settin
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import WAREHOUSE_KEY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_dict
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
-from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 
 VARIABLE = "spark_warehouse_dir"
 #: Matches an absolute path, or the URL of a Hadoop-compatible file system other than file:.
@@ -31,7 +30,6 @@ def check(inventory: Inventory) -> Iterator[Problem]:
         elif value and (overriding := tuple(host for host in hosts if sets_property(host, "spark_defaults"))):
             problem = f"This property would override {VARIABLE}."
             yield Problem(overriding, "spark_defaults", WAREHOUSE_KEY, problem, "remove the property from spark_defaults.")
-    yield from _overlapping_appends(inventory)
     servers = tuple(
         host
         for host in inventory.members(GROUP)
@@ -44,17 +42,3 @@ def check(inventory: Inventory) -> Iterator[Problem]:
             "saveAsTable then fails, or leaves the table empty or incomplete."
         )
         yield Problem(servers, VARIABLE, "not set", problem, f"set {VARIABLE} to {_EXAMPLES}.", warning=True)
-
-
-def _overlapping_appends(inventory: Inventory) -> Iterator[Problem]:
-    """Warn if jobs or Connect sessions share tables that use Hadoop's file committer, whose writes share one _temporary directory."""
-    for value, hosts in inventory.by_value(VARIABLE, inventory.spark_hosts()):
-        mappings = [inventory.get(hosts[0], "spark_defaults")]
-        mappings += [inventory.get(host, "spark_connect_properties") for host in inventory.members(GROUP)]
-        catalogs = [written(as_dict(mapping) or {}).get("spark.sql.catalogImplementation") for mapping in mappings]
-        # Drivers have a separate staging directory for each write, but only on file: paths.
-        has_catalog = "hive" in catalogs or catalog_settings.url_of(inventory.values[hosts[0]])
-        if has_catalog and str(value).startswith("hdfs:"):
-            problem = "Overlapping appends to one table in this warehouse can lose rows, although both report success."
-            fix = "run one writer at a time, or use Iceberg on a Spark version that has it (see docs/data.md)."
-            yield Problem(hosts, VARIABLE, show(VARIABLE, value), problem, fix, warning=True)

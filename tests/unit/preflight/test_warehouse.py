@@ -27,16 +27,10 @@ def test_preflight_warns_if_a_connect_server_has_executors_on_other_hosts() -> N
 
 
 @pytest.mark.parametrize("daemons", ["sparkd", "apache"])
-@pytest.mark.parametrize(("location", "count"), [("/mnt/t", 0), ("hdfs://host/t", 1), ("s3a://b/t", 0)])
-def test_preflight_warns_about_overlapping_appends_to_a_shared_catalogs_tables(daemons: str, location: str, count: int) -> None:
+@pytest.mark.parametrize("location", ["/mnt/t", "hdfs://host/t", "s3a://b/t"])
+def test_preflight_accepts_a_shared_catalogs_warehouse_without_a_warning(daemons: str, location: str) -> None:
     given = {"spark_daemons": daemons, "spark_warehouse_dir": location, "spark_defaults": {"spark.sql.catalogImplementation": "hive"}}
-    assert [(found.variable, found.warning) for found in warehouse.check(inventory(LAB, given))] == [("spark_warehouse_dir", True)] * count
-
-
-def test_preflight_warns_about_overlapping_appends_of_connect_sessions() -> None:
-    given = {"spark_warehouse_dir": "hdfs://host/t", "spark_connect_properties": {"spark.sql.catalogImplementation": "hive"}}
-    groups = {"spark_masters": ["a"], "spark_workers": ["a"], "spark_connect": ["a"]}
-    assert [(found.variable, found.warning) for found in warehouse.check(inventory(groups, given))] == [("spark_warehouse_dir", True)]
+    assert list(warehouse.check(inventory(LAB, given))) == []
 
 
 @pytest.mark.parametrize(
