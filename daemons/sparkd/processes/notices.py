@@ -1,7 +1,7 @@
 """Read the notices that a driver reports for its status.
 
-The driver appends UTF-8 lines of the form "warning TEXT" or "final TEXT" to the file that SPARKD_NOTICES_FILE names. A final notice means
-that a retry cannot help. The job controls the file, so its type, size and content are untrusted.
+The driver appends UTF-8 lines of the form "KIND TEXT" to the file that SPARKD_NOTICES_FILE names. The kind is "info", "warning", or
+"final" if a retry cannot help. The job controls the file, so its type, size and content are untrusted.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ MAX_TEXT_BYTES = 1000
 READ_BYTES = 512 * 1024
 _ELLIPSIS = "..."
 #: A line without a newline does not match, because the driver may still be writing that line.
-_LINE = re.compile(rb"^(warning|final) (.+)\n", re.MULTILINE)
+_LINE = re.compile(rb"^(info|warning|final) (.+)\n", re.MULTILINE)
 
 
 def read(directory: Path) -> Notices | None:
@@ -50,8 +50,8 @@ def _read_both_ends(descriptor: int) -> bytes:
 
 
 def parse(content: bytes) -> Notices | None:
-    """Return the first distinct notices and the first final notice, or None if no line is a notice."""
-    lines = _LINE.findall(content)
+    """Return the first distinct notices, with warnings before information, and the first final notice. None if no line is a notice."""
+    lines = sorted(_LINE.findall(content), key=lambda line: line[0] == b"info")
     distinct = list(dict.fromkeys(text for _, text in lines))
     final = next((text for kind, text in lines if kind == b"final"), None)
     kept = distinct[:MAX_TEXTS]

@@ -200,6 +200,20 @@ def append_as_text(table):
     return spark.read.format(form).options(**options).schema(rows.schema).load(str(table)).count()
 
 
+def append_new_rows(table, form, columns, **options):
+    """Append other rows in each attempt, and return the number of lines that contain a row's marker."""
+    rows = hundred(0 if is_first else 1).selectExpr("concat('row-', id) AS marker", *columns)
+    rows.write.options(**options).save(str(table), form, "append")
+    return sum(file.read_text().count("row-") for file in table.glob("part-*"))
+
+
+@program
+def own_location(table):
+    spark.sql(f"CREATE TABLE moved (id LONG, day INT) USING parquet PARTITIONED BY (day) LOCATION '{table}.table'")
+    spark.sql(f"ALTER TABLE moved ADD PARTITION (day=1) LOCATION '{table}'")
+    hundred(0).selectExpr("id", "1").write.insertInto("moved")
+
+
 counts = {}
 for function in PROGRAMS:
     function(directory / function.__name__)
@@ -207,6 +221,13 @@ for function in PROGRAMS:
         counts[function.__name__] = spark.read.parquet(str(directory / function.__name__)).count()
 for form in ("csv", "json", "orc"):
     counts[form] = append_as_text(directory / f"{form} [100%]")
+counts["new pretty json"] = append_new_rows(directory / "pretty", "json", ["1 AS same"], pretty=True)
+counts["new json with a map"] = append_new_rows(directory / "map", "json", ["map(id, 1) AS entries"], encoding="ISO-8859-1")
+counts["new csv with weekdays"] = append_new_rows(directory / "weekdays", "csv", ["DATE '2027-01-02'"], dateFormat="EEE, dd MMM yyyy")
+if not spark.version.startswith("3."):
+    counts["new xml"] = append_new_rows(directory / "new xml", "xml", [], rowTag="entry")
+    hundred(0).write.save(str(directory / "xml"), "xml", "append", rowTag="entry")
+    counts["xml"] = spark.read.load(str(directory / "xml"), "xml", rowTag="entry").count()
 if is_first:
     os.kill(spark._jvm.ProcessHandle.current().pid(), signal.SIGKILL)
     os.kill(os.getpid(), signal.SIGKILL)

@@ -41,7 +41,12 @@ APPENDED_ROWS = {
     "csv": 100,
     "json": 100,
     "orc": 100,
+    "own_location": 200,
+    "new pretty json": 200,
+    "new json with a map": 200,
+    "new csv with weekdays": 200,
 }
+XML_ROWS = {"new xml": 200, "xml": 100}
 #: A part of each case's error, and the table's rows afterwards.
 FAILED_WRITES = {
     "retried default": ("", 1000),
@@ -178,11 +183,16 @@ def test_a_retry_skips_a_committed_append_and_the_status_names_it(cluster):
 
 @pytest.mark.gate
 @all_versions
-def test_ordinary_programs_have_the_right_rows_after_a_retry(cluster):
+def test_ordinary_programs_have_the_right_rows_after_a_retry(cluster, request):
     done, driver = run(cluster, (HELPERS / "retried_appends_job.py").read_text(), "--retries", "1", "--", cluster.shared)
 
-    assert (driver["attempt"], json.loads(done.stdout.splitlines()[-1])) == (2, APPENDED_ROWS)
-    assert "deleted_files may repeat rows, because files that attempt 1 appended there no longer exist" in done.stderr
+    has_xml = request.node.callspec.params["cluster"] != "3.5"
+    assert (driver["attempt"], json.loads(done.stdout.splitlines()[-1])) == (2, APPENDED_ROWS | (XML_ROWS if has_xml else {}))
+    # These warnings must not be displaced by the many skipped appends.
+    status = "\n".join(driver["notices"])
+    assert "deleted_files may repeat rows, because files that attempt 1 appended there no longer exist" in status
+    assert "own_location.table with its own LOCATION" in status
+    assert "pretty may repeat rows, because its format or its columns cannot be compared" in status
 
 
 @pytest.mark.gate
@@ -201,7 +211,8 @@ def test_failed_and_killed_writes_keep_the_old_rows_and_block_no_retry(cluster):
     done, driver = run(cluster, (HELPERS / "failed_writes_job.py").read_text(), "--retries", "1", "--", cluster.shared)
     results = json.loads(done.stdout.splitlines()[-1])
 
-    assert (driver["attempt"], driver["notices"]) == (2, [])
+    (notice,) = driver["notices"]
+    assert f"Attempt 2 overwrites {cluster.shared}/orders/day=2027-01-02 with a query that reads that directory" in notice
     for case, (cause, rows) in FAILED_WRITES.items():
         error, count = results[case]
         assert (count, bool(error), cause in error) == (rows, bool(cause), True), f"{case}: {error}"
@@ -215,7 +226,7 @@ def test_tables_of_a_lasting_catalog_have_the_right_rows_after_a_retry(cluster):
 
     assert (driver["attempt"], done.stdout.splitlines()[-1]) == (2, "100 1000 1007")
     assert [*cluster.shared.glob("*/.hive-staging*"), *cluster.shared.glob("*/.spark-staging-*")] == []
-    skipped, unchecked = driver["notices"]
+    unchecked, skipped = driver["notices"]
     assert f"Skipped an append of 100 rows to {cluster.shared}/created" in skipped
     assert "Attempt 2 appends to the Hive table spark_catalog.default.hive" in unchecked
 

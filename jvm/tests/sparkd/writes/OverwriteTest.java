@@ -49,6 +49,18 @@ class OverwriteTest {
         }
     }
 
+    static void testADynamicOverwriteSupersedesStaticOverwritesOfItsPartitions(Path table) throws Exception {
+        for (Write superseded : List.of(overwrite(table), partition(table, "day=1"))) {
+            superseded.stage("day=1/hour=2/static");
+            overwrite(table.resolve(".spark-staging-a")).stage("day=1/hour=2/dynamic").commit();
+            assertFails("Another overwrite", superseded::commit);
+        }
+        Write otherDay = partition(table, "day=2").stage("day=2/static");
+        overwrite(table.resolve(".spark-staging-b")).stage("day=1/hour=2/dynamic").commit();
+        otherDay.commit();
+        assertEquals(List.of("day=2/static"), rows(table));
+    }
+
     static void testOnlyOverwritesOfTheSameRowsConflict(Path table) throws Exception {
         Write whole = overwrite(table).stage("day=1/whole");
         Write superseded = partition(table, "day=1").stage("day=1/superseded");

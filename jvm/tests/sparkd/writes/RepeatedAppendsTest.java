@@ -41,7 +41,7 @@ class RepeatedAppendsTest {
         List<Path> files = LocalFiles.listTree(skipped, path -> false).stream().filter(path -> Names.of(path).contains("part-")).toList();
         assertEquals(true, files.size() == 1 && Names.of(files.get(0)).matches("\\.part-.*\\.skipped"));
         assertEquals("day=1/a", Files.readString(files.get(0)));
-        assertContains("warning Skipped an append of 1 rows to " + table, notices(table));
+        assertContains("info Skipped an append of 1 row to " + table, notices(table));
     }
 
     static void testAnotherDriverOrTheSameAttemptSkipsNothing(Path table) throws Exception {
@@ -56,6 +56,7 @@ class RepeatedAppendsTest {
         String receipt = Names.of(LocalFiles.list(table, "._*-receipt-*").get(0));
         Path task = table.resolve(Names.COMMITTING_PREFIX + receipt.substring(receipt.lastIndexOf('-') + 1)).resolve("task_0");
         Files.move(table.resolve("day=2"), Files.createDirectories(task).resolve("day=2"));
+        AbandonedWrites.requireNoRemains(table, attempt(table, 2));
         append(table, attempt(table, 2)).stage("day=3/c").commit();
         assertEquals(List.of("day=1/a", "day=2/b", "day=3/c"), rows(table));
     }

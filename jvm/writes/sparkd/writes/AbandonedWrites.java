@@ -71,11 +71,15 @@ final class AbandonedWrites {
         if (!Files.isDirectory(output) || !Files.isReadable(output)) {
             return;
         }
+        if (attempt.isRepetition()) {
+            // A program may create its table with the mode ignore before it repeats an interrupted append.
+            EarlierAppend.load(output, attempt);
+        }
         List<Path> entries = LocalFiles.list(output, "*");
         List<Path> interrupted = entries.stream().filter(Names::isCommitting).collect(Collectors.toList());
         if (!interrupted.isEmpty()) {
-            throw new IOException("The commit of a write to " + output + " is incomplete, as " + interrupted.get(0) + " shows, so rows may "
-                    + "be missing there. If no other job writes there, repeat the write in the mode overwrite, or delete " + output + ".");
+            throw new IOException("The commit of a write to " + output + " is incomplete, so rows may be missing there. If no other job "
+                    + "writes there, check the table's rows, and delete " + interrupted.get(0) + ". If the table is new, overwrite it.");
         }
         if (entries.isEmpty() || !entries.stream().allMatch(Names::isUncommitted)) {
             return;

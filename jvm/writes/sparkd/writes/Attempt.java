@@ -33,6 +33,11 @@ final class Attempt {
         this.notices = new Notices(environment.get("SPARKD_NOTICES_FILE"));
     }
 
+    /** Returns whether this is a later attempt of a repeatable batch, so that an earlier attempt may have committed its writes. */
+    boolean isRepetition() {
+        return isRepeatable && number > 1;
+    }
+
     /** Returns this attempt's name, which is safe in a file name. */
     String name() {
         return label + number;

@@ -10,6 +10,7 @@ import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.mapreduce.JobContext;
 import org.apache.hadoop.mapreduce.TaskAttemptContext;
 import org.apache.spark.internal.io.FileCommitProtocol;
+import org.apache.spark.sql.SparkSession;
 import org.apache.spark.sql.internal.SQLConf;
 import scala.Option;
 
@@ -26,6 +27,8 @@ public class CommitProtocol extends FileCommitProtocol implements Serializable {
 
     private final FileCommitProtocol wrapped;
     private final Path output;
+    /** Spark stages the files of partitions with their own locations in this directory, and moves them itself. */
+    private final Path sparkStaging;
     private final List<java.nio.file.Path> deferred = new ArrayList<>();
     private FileSystem files;
 
@@ -33,6 +36,7 @@ public class CommitProtocol extends FileCommitProtocol implements Serializable {
         String wrappedClass = SQLConf.get().getConfString(WRAPPED_KEY, SQLConf.FILE_COMMIT_PROTOCOL_CLASS().defaultValueString());
         this.wrapped = FileCommitProtocol.instantiate(wrappedClass, jobId, output, isDynamicOverwrite);
         this.output = new Path(output);
+        this.sparkStaging = FileCommitProtocol.getStagingDir(output, jobId);
     }
 
     /** Makes this class the protocol of a session. */
@@ -111,12 +115,26 @@ public class CommitProtocol extends FileCommitProtocol implements Serializable {
     /** Scala 2.12 has this signature. */
     @Override
     public void commitJob(JobContext context, scala.collection.Seq<TaskCommitMessage> tasks) {
+        warnAboutOwnLocations();
         wrapped.commitJob(context, tasks);
     }
 
     /** Scala 2.13 has this signature. */
     public void commitJob(JobContext context, scala.collection.immutable.Seq<TaskCommitMessage> tasks) {
+        warnAboutOwnLocations();
         Scala.call(wrapped, "commitJob", context, tasks);
+    }
+
+    private void warnAboutOwnLocations() {
+        java.nio.file.Path staged = Checks.localPath(sparkStaging.toUri());
+        if (!Attempt.CURRENT.isRepetition() || staged == null || !LocalFiles.isDirectory(staged)) {
+            return;
+        }
+        WritePlan plan = RunningQuery.findWrite(staged.getParent());
+        if (plan != null && plan.isAppend()) {
+            String target = "a partition of " + staged.getParent() + " with its own LOCATION";
+            UncheckedAppends.warn(SparkSession.active(), target, Attempt.CURRENT);
+        }
     }
 
     @Override

@@ -68,7 +68,7 @@ final class EarlierAppend {
         FileUtil.fullyDelete(committing.toFile());
         if (!staged.dataNames().isEmpty()) {
             remainder = rowsOf(existingFiles(staged.dataNames()));
-            attempt.notices.warn("Completed the interrupted commit of attempt " + receipt.attempt + " in " + table + ".");
+            attempt.notices.inform("Completed the interrupted commit of attempt " + receipt.attempt + " in " + table + ".");
         }
     }
 

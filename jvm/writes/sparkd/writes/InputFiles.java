@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.nio.file.Paths;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -30,10 +31,16 @@ final class InputFiles {
     }
 
     boolean hasFileBelow(List<Path> directories) throws IOException {
+        Set<Path> parents = new HashSet<>();
+        for (URI file : modificationTimes.keySet()) {
+            if (isLocal(file)) {
+                parents.add(Paths.get(file.getPath()).getParent());
+            }
+        }
         for (Path directory : directories) {
             Path realDirectory = directory.toRealPath();
-            for (URI file : modificationTimes.keySet()) {
-                if (isLocal(file) && Paths.get(file.getPath()).toFile().getCanonicalFile().toPath().startsWith(realDirectory)) {
+            for (Path parent : parents) {
+                if (parent.toFile().getCanonicalFile().toPath().startsWith(realDirectory)) {
                     return true;
                 }
             }

@@ -33,7 +33,7 @@ final class LocalStaging implements Staging {
         this.output = output;
         this.attempt = attempt;
         this.directory = new StagingDirectory(files, output, number, attempt);
-        this.overwrite = new Overwrite(output, number, plan);
+        this.overwrite = new Overwrite(output, number, plan, attempt);
         this.appends = new RepeatedAppends(output, number, conf, plan, attempt);
     }
 
@@ -82,6 +82,7 @@ final class LocalStaging implements Staging {
         }
         overwrite.requireClaim();
         StagedFiles staged = directory.close();
+        overwrite.supersedeStaticOverwrites(staged);
         AbandonedWrites.forgetAttempt(output, attempt);
         Path skipped = appends.skipIfRepeated(staged);
         FileTime started;

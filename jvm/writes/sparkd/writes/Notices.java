@@ -22,6 +22,11 @@ final class Notices {
         this.file = file;
     }
 
+    /** Reports an action that was safe. If the status cannot show all messages, it prefers the warnings. */
+    void inform(String message) {
+        report("info", message);
+    }
+
     void warn(String message) {
         report("warning", message);
     }

@@ -12,23 +12,28 @@ import java.util.List;
  *
  * The commit deletes only the files that existed at the write's start, so a concurrent append keeps its rows. Two overlapping overwrites
  * would both keep their rows too. Each one therefore creates a claim file and deletes all other claims, and commits only with its claim.
+ * A dynamic overwrite needs no claim, because Spark replaces its partitions completely. It deletes the other claims in its commit.
  */
 final class Overwrite {
     static final String KEY = "spark.ha.deferOverwrite";
 
     private final Path output;
     private final WritePlan plan;
-    /** This is null for an append, and for a write whose plan is unknown. */
+    private final Attempt attempt;
+    private final boolean isDynamic;
+    /** This is null for an append, for a dynamic overwrite, and for a write whose plan is unknown. */
     private final Path claim;
     /** The paths that the commit deletes, with each directory before its content. */
     private final List<Path> replaced = new ArrayList<>();
     /** The claims of other overwrites that this write has deleted. */
     private final List<Path> revoked = new ArrayList<>();
 
-    Overwrite(Path output, int number, WritePlan plan) {
+    Overwrite(Path output, int number, WritePlan plan, Attempt attempt) {
         this.output = output;
         this.plan = plan;
-        this.claim = plan == null || plan.isAppend() ? null : plan.target().resolve(Names.CLAIM_PREFIX + number);
+        this.attempt = attempt;
+        this.isDynamic = plan != null && Names.isSparkStaging(output);
+        this.claim = plan == null || plan.isAppend() || isDynamic ? null : plan.target().resolve(Names.CLAIM_PREFIX + number);
     }
 
     /** Claims the write's target, and lists the content of the replaced directories. */
@@ -44,7 +49,7 @@ final class Overwrite {
             replaced.addAll(LocalFiles.listTree(directory, Names::isUncommitted));
         }
         requireWritable();
-        requireCompleteInput(directories);
+        checkOwnInput(directories);
     }
 
     private void deleteOtherClaims() throws IOException {
@@ -53,6 +58,22 @@ final class Overwrite {
         for (Path partition = target; Names.of(partition).contains("="); partition = partition.getParent()) {
             paths.addAll(LocalFiles.list(partition.getParent(), Names.CLAIM_PREFIX + "*"));
         }
+        revoke(paths);
+    }
+
+    /** Fails the running static overwrites of a dynamic overwrite's partitions, which would add their rows to the new partitions. */
+    void supersedeStaticOverwrites(StagedFiles staged) throws IOException {
+        if (!isDynamic || staged.dataNames().isEmpty()) {
+            return;
+        }
+        Path table = output.getParent();
+        revoke(LocalFiles.list(table, Names.CLAIM_PREFIX + "*"));
+        for (Path partition : staged.directoryNames) {
+            revoke(LocalFiles.list(table.resolve(partition), Names.CLAIM_PREFIX + "*"));
+        }
+    }
+
+    private void revoke(List<Path> paths) throws IOException {
         for (Path path : paths) {
             if (Names.isClaim(path) && !path.equals(claim) && Files.deleteIfExists(path)) {
                 revoked.add(path);
@@ -69,8 +90,8 @@ final class Overwrite {
         }
     }
 
-    /** Fails a write that reads its own target after an interrupted commit, because it would make the incomplete rows permanent. */
-    private void requireCompleteInput(List<Path> directories) throws IOException {
+    /** Checks a write that reads its own target. After an interrupted commit, it would make the incomplete rows permanent. */
+    private void checkOwnInput(List<Path> directories) throws IOException {
         if (directories.isEmpty()) {
             return;
         }
@@ -80,6 +101,10 @@ final class Overwrite {
             throw new IOException("This overwrite reads its own target, but the commit of another write to " + output + " is incomplete, "
                     + "so rows may be missing or repeated there. Write the rows again from their source, or repair the table and delete "
                     + interrupted.get(0) + ".");
+        }
+        if (attempt.isRepetition() && plan != null && plan.inputs().hasFileBelow(directories)) {
+            attempt.notices.warn("Attempt " + attempt.number + " overwrites " + output + " with a query that reads that directory. If an "
+                    + "earlier attempt has committed this overwrite, the query's change is applied twice.");
         }
     }
 
@@ -98,8 +123,8 @@ final class Overwrite {
     }
 
     private IOException superseded() {
-        return new IOException("Another overwrite of " + claim.getParent() + " started during this write, so this write is discarded. "
-                + "Run one overwrite at a time, for example with `sparkd submit --exclusive NAME`.");
+        return new IOException("Another overwrite or creation of " + claim.getParent() + " overlapped this write, so this write is "
+                + "discarded. Run one such write at a time, for example with `sparkd submit --exclusive NAME`.");
     }
 
     /** Deletes the replaced paths that must not exist while the new files are published. */
@@ -109,7 +134,7 @@ final class Overwrite {
         }
         for (Path path : replaced) {
             // A partition's new files would otherwise follow a link to another table.
-            if (staged.hasDirectory(output.relativize(path)) && !LocalFiles.isDirectory(path)) {
+            if (staged.directoryNames.contains(output.relativize(path)) && !LocalFiles.isDirectory(path)) {
                 Files.deleteIfExists(path);
             }
         }

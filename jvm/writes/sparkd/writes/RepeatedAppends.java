@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -47,7 +48,7 @@ final class RepeatedAppends {
             return null;
         }
         // Even an empty append completes the interrupted commits.
-        boolean followsAttempt = plan.isAppend() && attempt.number > 1;
+        boolean followsAttempt = plan.isAppend() && attempt.isRepetition();
         List<EarlierAppend> candidates = followsAttempt ? EarlierAppend.load(output, attempt) : new ArrayList<>();
         if (staged.dataNames().isEmpty()) {
             return null;
@@ -56,34 +57,46 @@ final class RepeatedAppends {
         InputFiles.recordResult(staged.dataNames(), sources, attempt);
         Set<Path> partitions = EarlierAppend.partitionsOf(staged.dataNames());
         candidates.removeIf(earlier -> !earlier.sharesPartition(partitions));
-        Rows rows = new Rows(staged.dataFiles(), attempt.startedMs(), System.currentTimeMillis());
-        if (candidates.isEmpty() || rows.count(plan.reader()) == 0) {
+        if (candidates.isEmpty()) {
             return null;
         }
-        return compare(staged, rows, candidates);
+        try {
+            return compare(staged, candidates);
+        } catch (Exception error) {
+            if (error instanceof IOException) {
+                throw error;
+            }
+            // Scala throws undeclared exceptions. The cause can be a shutdown, so the rows must not be published.
+            throw new IOException("Cannot compare the append to " + output + " with an earlier attempt's rows. " + OPT_OUT, error);
+        }
     }
 
-    private Path compare(StagedFiles staged, Rows rows, List<EarlierAppend> candidates) throws IOException {
+    private Path compare(StagedFiles staged, List<EarlierAppend> candidates) throws IOException {
         RowReader reader = plan.reader();
+        Rows rows = new Rows(staged.dataFiles(), attempt.startedMs(), System.currentTimeMillis());
+        if (rows.count(reader) == 0) {
+            return null;
+        }
         List<Rows> related = new ArrayList<>();
-        String doubt = null;
+        Set<String> risks = new LinkedHashSet<>();
         for (EarlierAppend earlier : candidates) {
+            String earlierAttempt = "attempt " + earlier.receipt.attempt;
             Rows published = earlier.findPublishedRows();
             if (published.files.size() < earlier.receipt.files.size()) {
-                doubt = "files that attempt " + earlier.receipt.attempt + " appended there no longer exist";
+                risks.add("files that " + earlierAttempt + " appended there no longer exist");
             }
             if (published.files.isEmpty()) {
                 continue;
             }
-            if (!earlier.receipt.layout.equals(plan.layout())) {
-                doubt = "attempt " + earlier.receipt.attempt + " appended other columns there";
+            if (!earlier.receipt.layout.equals(plan.layout()) || !rows.isReadable(reader) || !published.isReadable(reader)) {
+                risks.add("its format or its columns cannot be compared with those of " + earlierAttempt);
                 continue;
             }
             Source.Relation relation = Source.compare(sources, attempt.startedMs(), earlier.receipt);
             boolean isEqual = earlier.isRepeatedBy(rows, published, reader);
             if (relation == Source.Relation.OTHER) {
                 if (isEqual) {
-                    doubt = "attempt " + earlier.receipt.attempt + " appended the same rows from other input files";
+                    risks.add(earlierAttempt + " appended the same rows from other input files");
                 }
             } else if (relation == Source.Relation.SAME && isEqual) {
                 if (skip(staged, earlier, rows.count(reader))) {
@@ -92,14 +105,13 @@ final class RepeatedAppends {
             } else {
                 related.add(published);
                 if (published.count(reader) == rows.count(reader)) {
-                    doubt = "attempt " + earlier.receipt.attempt + " appended as many rows, which may differ only in generated values";
+                    risks.add(earlierAttempt + " appended as many rows, which may differ only in generated values");
                 }
             }
         }
         requireNoCommonRow(rows, related);
-        if (doubt != null) {
-            attempt.notices.warn("An append of " + rows.count(reader) + " rows to " + output + " may repeat rows, because " + doubt + ". "
-                    + RECIPES);
+        if (!risks.isEmpty()) {
+            attempt.notices.warn("An append to " + output + " may repeat rows, because " + String.join(", and ", risks) + ". " + RECIPES);
         }
         return null;
     }
@@ -116,9 +128,9 @@ final class RepeatedAppends {
         }
         staged.hide();
         InputFiles.recordResult(earlier.receipt.files, sources, attempt);
-        attempt.notices.warn("Skipped an append of " + rows + " rows to " + output + ", because attempt " + earlier.receipt.attempt
-                + " has committed the same rows. The skipped files stay in " + earlier.skipped.getFileName() + " for seven days. "
-                + OPT_OUT);
+        attempt.notices.inform("Skipped an append of " + rows + (rows == 1 ? " row" : " rows") + " to " + output + ", because attempt "
+                + earlier.receipt.attempt + " has committed the same rows. The skipped files stay in " + earlier.skipped.getFileName()
+                + " for seven days. " + OPT_OUT);
         return true;
     }
 
@@ -132,8 +144,8 @@ final class RepeatedAppends {
         for (Map.Entry<Set<Integer>, List<Path>> group : filesByIgnoredColumns.entrySet()) {
             if (plan.reader().shareRow(rows.files, group.getValue(), group.getKey())) {
                 String message = "An append to " + output + " was not published, because an earlier attempt has appended some of its "
-                        + "rows, but had different rows or input files. The table's hidden files ._*-receipt-* list the earlier files. "
-                        + "Delete those files or remove their rows from the input, and submit the job again. " + OPT_OUT;
+                        + "rows, but had different rows or input files. Remove the common rows from the input or from the table, and "
+                        + "submit the job again. The table's hidden file ._*-receipt-* lists the earlier attempt's data files. " + OPT_OUT;
                 attempt.notices.preventRetries(message);
                 throw new IOException(message);
             }

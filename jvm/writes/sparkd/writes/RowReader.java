@@ -16,6 +16,9 @@ interface RowReader {
 
     /** The number of rows, and the sum of their hashes. */
     final class Digest {
+        /** The digest of files whose rows Spark cannot read back. It matches no digest. */
+        static final Digest UNREADABLE = new Digest(-1, "");
+
         final long rows;
         final String sum;
 
@@ -25,7 +28,7 @@ interface RowReader {
         }
 
         boolean matches(Digest other) {
-            return rows == other.rows && sum.equals(other.sum);
+            return this != UNREADABLE && rows == other.rows && sum.equals(other.sum);
         }
     }
 }

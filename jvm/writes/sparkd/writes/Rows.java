@@ -39,9 +39,16 @@ final class Rows {
         return digest(ignored, reader).matches(other.digest(ignored, reader));
     }
 
-    synchronized long count(RowReader reader) {
-        RowReader.Digest any = digests.isEmpty() ? digest(loadTimes(reader), reader) : digests.values().iterator().next();
-        return any.rows;
+    long count(RowReader reader) {
+        return anyDigest(reader).rows;
+    }
+
+    boolean isReadable(RowReader reader) {
+        return anyDigest(reader) != RowReader.Digest.UNREADABLE;
+    }
+
+    private synchronized RowReader.Digest anyDigest(RowReader reader) {
+        return digests.isEmpty() ? digest(loadTimes(reader), reader) : digests.values().iterator().next();
     }
 
     private synchronized Set<Integer> loadTimes(RowReader reader) {

@@ -56,6 +56,9 @@ final class RunningQuery implements WritePlan {
         writes.removeIf(write -> !Paths.get(write.outputPath().toUri().getPath()).equals(table));
         // One statement can have several writes to a table. They are interchangeable only if all are appends.
         boolean isAmbiguous = writes.size() > 1 && writes.stream().anyMatch(write -> write.mode() != SaveMode.Append);
+        if (isAmbiguous && writes.stream().anyMatch(write -> write.mode() == SaveMode.Append)) {
+            UncheckedAppends.warn(SparkSession.active(), table + " in a statement that also overwrites there", Attempt.CURRENT);
+        }
         return writes.isEmpty() || isAmbiguous ? null : new RunningQuery(execution, writes.get(0), output);
     }
 

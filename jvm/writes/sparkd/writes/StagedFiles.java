@@ -16,10 +16,11 @@ import java.util.Set;
 final class StagedFiles {
     private static final String TASKS = Names.TASK_PREFIX + "*";
 
+    /** The write's partition directories and their parents, relative to the output. */
+    final Set<Path> directoryNames = new HashSet<>();
     private Path directory;
     /** Maps each file's path in the output to its path in the staging directory. Both paths are relative. */
     private final Map<Path, Path> files = new LinkedHashMap<>();
-    private final Set<Path> directoryNames = new HashSet<>();
 
     StagedFiles(Path directory) throws IOException {
         this.directory = directory;
@@ -32,11 +33,6 @@ final class StagedFiles {
                 }
             }
         }
-    }
-
-    /** Returns whether the write has a directory with a path that is relative to the output. */
-    boolean hasDirectory(Path name) {
-        return directoryNames.contains(name);
     }
 
     /** Returns the paths, relative to the output, of the files that contain rows. */

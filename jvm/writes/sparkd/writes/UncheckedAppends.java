@@ -21,11 +21,14 @@ final class UncheckedAppends {
     private UncheckedAppends() {}
 
     static void warnIfRepeated(SparkSession session, LogicalPlan node, Attempt attempt) {
-        if (!attempt.isRepeatable || attempt.number == 1) {
-            return;
+        if (attempt.isRepetition()) {
+            warn(session, describeTarget(session, node), attempt);
         }
-        String target = describeTarget(session, node);
-        if (target != null && RunningQuery.isBatch(session) && Switches.isEnabled(RepeatedAppends.KEY, session)) {
+    }
+
+    /** Warns about a repeated attempt's append to `target`, unless that is null. */
+    static void warn(SparkSession session, String target, Attempt attempt) {
+        if (target != null && attempt.isRepetition() && RunningQuery.isBatch(session) && Switches.isEnabled(RepeatedAppends.KEY, session)) {
             attempt.notices.warn("Attempt " + attempt.number + " appends to " + target + ", where sparkd cannot detect the rows of an "
                     + "earlier attempt, so rows may be repeated. Overwrite one partition, or identify the Delta Lake transaction. "
                     + RepeatedAppends.RECIPES);

@@ -48,6 +48,7 @@ PATHS = {"SPARKD_DRIVER_DIR": "/work/d/1", "SPARKD_NOTICES_FILE": "/work/d/1/.sp
         ({}, {}),
         ({"retries": 0}, REPEATABLE),
         ({"retries": 2}, REPEATABLE | RUNS_AGAIN),
+        ({"retries": 2, "outputs": ("out",)}, REPEATABLE),
         ({"disconnect_timeout_s": 60}, REPEATABLE | RUNS_AGAIN),
         ({"disconnect_timeout_s": 60, "timeout_s": 30}, {}),
         ({"supervise": True, "disconnect_timeout_s": 60}, RUNS_AGAIN),
