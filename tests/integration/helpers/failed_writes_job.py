@@ -60,7 +60,7 @@ def record(case, table, write):
     except Exception as exception:
         error = str(exception)
     path = directory / table
-    results[case] = [error[:2000], spark.read.schema("id LONG").parquet(str(path)).count() if path.exists() else 0]
+    results[case] = [error, spark.read.schema("id LONG").parquet(str(path)).count() if path.exists() else 0]
 
 
 def overwrite(table, frame):

@@ -215,7 +215,7 @@ def test_failed_and_killed_writes_keep_the_old_rows_and_block_no_retry(cluster):
     assert f"Attempt 2 overwrites {cluster.shared}/orders/day=2027-01-02 with a query that reads that directory" in notice
     for case, (cause, rows) in FAILED_WRITES.items():
         error, count = results[case]
-        assert (count, bool(error), cause in error) == (rows, bool(cause), True), f"{case}: {error}"
+        assert (count, bool(error), cause in error) == (rows, bool(cause), True), f"{case}: {error[:3000]}"
 
 
 @pytest.mark.gate

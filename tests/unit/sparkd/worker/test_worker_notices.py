@@ -35,6 +35,12 @@ def test_a_long_notice_is_cut(text: bytes) -> None:
     assert notices.MAX_TEXT_BYTES - 4 < len(parsed.final.encode()) <= notices.MAX_TEXT_BYTES
 
 
+def test_information_displaces_no_warning():
+    lines = [f"info skipped {number}\n" for number in range(notices.MAX_TEXTS)]
+    parsed = notices.parse("".join([*lines, "warning repeated\n"]).encode())
+    assert (parsed.texts[:2], parsed.omitted) == (("repeated", "skipped 0"), 1)
+
+
 def test_a_final_notice_counts_beyond_the_limit() -> None:
     texts = [f"Skipped {number}." for number in range(notices.MAX_TEXTS + 3)]
     content = "".join(f"warning {text}\n" for text in texts) + "final Overlap.\nwarning Last.\n"
