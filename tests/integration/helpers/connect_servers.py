@@ -18,10 +18,12 @@ from typing import Any
 import jinja2
 import pytest
 from ansible.plugins.filter.urlsplit import split_url
+from inventories import PLAIN
 from pyspark_apps import environment
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import spark_properties
+from sparkd.up import free_ports
 
 ROOT = Path(__file__).resolve().parents[3]
 JAR = ROOT / "roles/spark_connect/files/cache-cleaner.jar"
@@ -29,6 +31,7 @@ CLIENT_PACKAGES = ("grpcio", "grpcio-status", "googleapis-common-protos", "panda
 #: The client evaluates one expression per input line, and prints the result or the error.
 CLIENT = """\
 import json, sys, traceback
+from pyspark import StorageLevel
 from pyspark.sql import SparkSession
 from pyspark.sql.functions import udf
 
@@ -52,6 +55,18 @@ def client_python() -> Path:
         subprocess.run([directory / "bin/python", "-m", "pip", "install", "--quiet", "--no-compile", *CLIENT_PACKAGES], check=True)
         (directory / "complete").touch()
     return directory / "bin/python"
+
+
+def host_variables(name: str, secure: bool) -> dict[str, Any]:
+    """Return the variables of a Connect host, with free ports."""
+    port, local_port = free_ports(2)
+    return {
+        **PLAIN,
+        **{"inventory_hostname": name, "cluster_address": "127.0.0.1", "cluster_secure": secure},
+        **{"spark_connect_port": port, "spark_connect_local_port": local_port, "spark_connect_memory": "600m"},
+        **{"spark_connect_cores": 1, "spark_connect_queue": "adhoc", "spark_connect_idle_timeout_s": 5},
+        "spark_connect_properties": {} if secure else {"spark.connect.grpc.binding.address": "127.0.0.1"},
+    }
 
 
 def render(template: str, **variables: Any) -> str:

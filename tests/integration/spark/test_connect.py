@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import yaml
 from certificates import Authority
-from connect_servers import ROOT, Processes, render
+from connect_servers import ROOT, Processes, host_variables, render
 from polling import until
 from spark_programs import MARGIN_S, home_of
 
@@ -44,16 +44,6 @@ def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
 def processes(tmp_path: Path) -> Iterator[Processes]:
     with Processes(home_of("4.3"), tmp_path) as found:
         yield found
-
-
-def host_variables(name: str, secure: bool) -> dict[str, Any]:
-    port, local_port = free_ports(2)
-    return {
-        **{"inventory_hostname": name, "cluster_address": "127.0.0.1", "cluster_secure": secure},
-        **{"spark_connect_port": port, "spark_connect_local_port": local_port, "spark_connect_memory": "600m"},
-        **{"spark_connect_cores": 1, "spark_connect_queue": "adhoc", "spark_connect_idle_timeout_s": 5},
-        "spark_connect_properties": {} if secure else {"spark.connect.grpc.binding.address": "127.0.0.1"},
-    }
 
 
 def spark_defaults(cluster: LocalCluster) -> dict[str, str]:
@@ -134,27 +124,3 @@ def test_a_secure_address_fails_over_once_and_requires_the_token(cluster: LocalC
     first.send_signal(signal.SIGCONT)
     until(lambda: "/a is UP" in (tmp_path / "balancer.log").read_text(), MARGIN_S, processes.logs)
     assert processes.client("later", bundle).evaluate(SERVER_NAME) == settings.application_name("b")
-
-
-def test_the_cache_lasts_until_the_last_user_session_closes(cluster: LocalCluster, processes: Processes, tmp_path: Path) -> None:
-    host, delivered = host_variables("a", secure=False), tmp_path / "delivered"
-    processes.server(host, spark_defaults(cluster))
-    until(lambda: not probe.problem("127.0.0.1", host["spark_connect_port"]), MARGIN_S, processes.logs)
-    bundle = start_balancer(processes, [host], secure=False)
-    rows = f"spark.read.text('{delivered}')"
-    abandoned_probe = (
-        f"(probe := SparkSession.builder.remote('sc://127.0.0.1:{host['spark_connect_port']}/;user_id=readiness-check').create())"
-    )
-    delivered.mkdir()
-    (delivered / "day1.txt").write_text("row\n" * 1000)
-
-    first, second = processes.client("first", bundle), processes.client("second", bundle)
-    assert first.evaluate(f"{rows}.cache().count()") == 1000, processes.logs()
-    assert second.evaluate(f"{abandoned_probe}.version") == second.evaluate("spark.version")
-    assert second.evaluate("spark.stop()") is None
-    (delivered / "day2.txt").write_text("row\n" * 1000)
-    assert not probe.problem("127.0.0.1", host["spark_connect_port"])
-    assert first.evaluate(f"{rows}.count()") == 1000
-
-    next_session = "(spark.stop(), spark := SparkSession.builder.getOrCreate())"
-    assert first.evaluate(f"{next_session} and {rows}.count()") == 2000
