@@ -265,7 +265,7 @@ spark_connect:
     from: [plugins/action/connect_server.py]
   - paths: [/opt/spark-ha/connect-cache-cleaner.jar]
     task: main.yml
-    from: [jvm/connect/sparkha/CacheCleaner.java]
+    from: [jvm/connect/sparkha/CacheRouter.java, jvm/connect/sparkha/CacheCleaner.java]
 
 add_workers:
   - paths: [/etc/spark/workers]

@@ -7,13 +7,22 @@ import java.util.Arrays;
 import javassist.util.proxy.MethodHandler;
 import javassist.util.proxy.ProxyFactory;
 import javassist.util.proxy.ProxyObject;
+import org.apache.hadoop.fs.Path;
+import org.apache.spark.sql.catalyst.plans.logical.LogicalPlan;
+import org.apache.spark.sql.catalyst.plans.logical.SubqueryAlias;
+import org.apache.spark.sql.catalyst.plans.logical.View;
 import org.apache.spark.sql.classic.Dataset;
 import org.apache.spark.sql.classic.SparkSession;
 import org.apache.spark.sql.execution.CacheManager;
+import org.apache.spark.sql.execution.datasources.CatalogFileIndex;
+import org.apache.spark.sql.execution.datasources.HadoopFsRelation;
+import org.apache.spark.sql.execution.datasources.InMemoryFileIndex;
+import org.apache.spark.sql.execution.datasources.LogicalRelation;
 import org.apache.spark.sql.internal.SharedState;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import scala.collection.Seq;
+import scala.jdk.javaapi.CollectionConverters;
 
 /**
  * Replaces the server's CacheManager. Passes each call to the calling session's cache, and each invalidation also to all other caches.
@@ -89,15 +98,34 @@ final class CacheRouter implements MethodHandler {
     }
 
     /** Repeats an invalidation in another session's cache. */
-    private static void invalidate(SessionCache cache, Method method, Object[] arguments) throws IllegalAccessException {
+    private static void invalidate(SessionCache cache, Method method, Object[] arguments) {
         // Spark plans the entries again in the given session. The caller's session would add its own settings and cached rows to them.
         Object[] ownersArguments = Arrays.stream(arguments).map(value -> value instanceof SparkSession ? cache.owner() : value).toArray();
         try {
+            if (method.getName().equals("recacheByPlan")) {
+                refreshFileLists(cache, firstOfType(LogicalPlan.class, arguments));
+            }
             method.invoke(cache.manager(), ownersArguments);
-        } catch (InvocationTargetException error) {
+        } catch (Exception error) {
             // The caller's write is already committed, so it must not fail. The remaining entries may be outdated.
-            LOG.warn("Clearing the cache of session {}: {} failed", cache.owner().sessionUUID(), method.getName(), error.getCause());
+            LOG.warn("Clearing the cache of session {}, because {} failed", cache.owner().sessionUUID(), method.getName(), error);
             cache.manager().clearCache();
+        }
+    }
+
+    /** Lists the files of a table or a view again. Each session has its own lists, and REFRESH TABLE renews only those of the caller. */
+    private static void refreshFileLists(SessionCache cache, LogicalPlan plan) {
+        if (plan instanceof SubqueryAlias alias) {
+            refreshFileLists(cache, alias.child());
+        } else if (plan instanceof View view) {
+            CollectionConverters.asJava(view.collectLeaves()).forEach(leaf -> refreshFileLists(cache, leaf));
+        } else if (plan instanceof LogicalRelation table && table.relation() instanceof HadoopFsRelation files) {
+            // Delta Lake's index reads the table's log for each query, and needs no refresh.
+            if (files.location() instanceof InMemoryFileIndex || files.location() instanceof CatalogFileIndex) {
+                for (Path root : CollectionConverters.asJava(files.location().rootPaths())) {
+                    cache.manager().recacheByPath(cache.owner(), root.toString());
+                }
+            }
         }
     }
 }

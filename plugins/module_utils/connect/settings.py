@@ -21,7 +21,7 @@ JAR = "jars/spark-connect_*.jar"
 NO_JAR = f"The installed Spark distribution has no Connect server ({JAR})."
 NO_JAR_FIX = f"use a distribution that has it, such as that of spark_source: pypi; or remove the host from the group {GROUP}."
 QUEUE = "spark.executorEnv.SPARKD_QUEUE"
-#: The class in roles/spark_connect/files/cache-cleaner.jar.
+#: The listener in roles/spark_connect/files/cache-cleaner.jar. Spark finds the jar's session extension without a property.
 CACHE_CLEANER = "sparkha.CacheCleaner"
 #: The properties that spark_connect_properties must not contain, and the fix for each.
 RESERVED = {

@@ -1,5 +1,5 @@
 ---
-- name: Install the listener that clears the cache after the last session
+- name: Install the jar that gives each session its own cache
   when: cluster_is_connect
   become: true
   ansible.builtin.copy:

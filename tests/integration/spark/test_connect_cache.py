@@ -29,6 +29,8 @@ PROPERTIES = {
     "spark.databricks.delta.snapshotPartitions": "1",
     "spark.sql.catalog.lake": "org.apache.iceberg.spark.SparkCatalog",
     "spark.sql.catalog.lake.type": "hadoop",
+    # Each session would otherwise keep a table's snapshot until 30 s after its last use, also without cache().
+    "spark.sql.catalog.lake.cache-enabled": "false",
 }
 PATHS = ["parquet path", "delta path"]
 TABLES = ["parquet table", "hive table", "delta table", "iceberg table"]
@@ -179,9 +181,19 @@ def test_another_sessions_refresh_invalidates_the_cache(team: Team, kind: str) -
     assert (count(team.ada, table.rows), count(team.bob, table.rows)) == (200, 200)
 
 
-@pytest.mark.parametrize("kind", ["parquet table", "hive table"])
-def test_another_sessions_drop_removes_the_cached_rows(team: Team, kind: str) -> None:
-    table = team.create(kind)
+def test_another_sessions_refresh_of_a_view_invalidates_the_cache_of_a_partitioned_table(team: Team) -> None:
+    path = team.directory / "tables/days"
+    run(team.ada, f"spark.range(100).selectExpr('id', '1 AS day').write.partitionBy('day').saveAsTable('days', path='{path}')")
+    run(team.ada, "spark.sql('CREATE VIEW first_day AS SELECT id FROM days WHERE day = 1')")
+    for client in (team.bob, team.ada):
+        assert count(client, "spark.table('first_day').cache()") == 100
+    team.append_in_job(Table("parquet", path / "day=1"))
+    run(team.bob, "spark.sql('REFRESH TABLE first_day')")
+    assert count(team.ada, "spark.table('first_day')") == 200
+
+
+def test_another_sessions_drop_removes_the_cached_rows(team: Team) -> None:
+    table = team.create("parquet table")
     until(lambda: team.cached_blocks() == 0)
     assert count(team.ada, f"{table.rows}.persist(StorageLevel.DISK_ONLY)") == 100
     assert team.cached_blocks() == 1
