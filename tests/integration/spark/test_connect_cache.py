@@ -19,7 +19,7 @@ from spark_programs import MARGIN_S
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
 from sparkd.config import files
 
-pytestmark = [pytest.mark.interop, pytest.mark.timeout(1200)]
+pytestmark = [pytest.mark.gate, pytest.mark.timeout(1200)]
 
 CONNECTORS = {"4.3.0": ["delta"], "4.1.4": ["delta", "iceberg"]}
 PROPERTIES = {
@@ -114,7 +114,7 @@ def start_server(processes: Processes, name: str, defaults: dict[str, str]) -> P
     return bundle
 
 
-@pytest.fixture(scope="module", params=CONNECTORS)
+@pytest.fixture(scope="module", params=["4.3.0", pytest.param("4.1.4", marks=pytest.mark.interop)])
 def team(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Team]:
     directory, connectors = tmp_path_factory.mktemp("cache"), CONNECTORS[request.param]
     with pytest.MonkeyPatch.context() as patch:
