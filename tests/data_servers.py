@@ -1,6 +1,8 @@
 """Real S3, PostgreSQL and Kafka servers, and the recipes of docs/data.md with their addresses. Each server listens on one local address."""
 
 import contextlib
+import dataclasses
+import functools
 import http.client
 import http.server
 import json
@@ -140,40 +142,52 @@ def seaweedfs(directory, host="127.0.0.1"):
         yield s3
 
 
-@contextlib.contextmanager
-def with_upload_dates(s3):
-    """Yield the URL of a relay that adds the field Initiated to lists of multipart uploads.
+@dataclasses.dataclass
+class Response:
+    status: int
+    headers: list = dataclasses.field(default_factory=list)
+    body: bytes = b""
 
-    Amazon S3 sends that field, and SeaweedFS omits it. Without the field, Hadoop fails before it can abort another job's uploads.
+
+@contextlib.contextmanager
+def relay(s3, on_put=lambda path, headers, forward: forward()):
+    """Yield the URL of a relay to the server. `on_put` returns the Response to a PUT request, which `forward` passes to the server.
+
+    The relay adds the field Initiated to lists of multipart uploads. Amazon S3 sends that field, and SeaweedFS omits it. Without the
+    field, Hadoop fails before it can abort another job's uploads.
     """
 
     class Relay(http.server.BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
 
         def do_GET(self):
-            request = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            with contextlib.closing(http.client.HTTPConnection(s3.url.removeprefix("http://"))) as server:
-                server.request(self.command, self.path, request, dict(self.headers))
-                response = server.getresponse()
-                body = response.read()
+            forward = functools.partial(self.forward, self.rfile.read(int(self.headers.get("Content-Length", 0))))
+            response = on_put(self.path, self.headers, forward) if self.command == "PUT" else forward()
+            body = response.body
             if b"<ListMultipartUploadsResult" in body[:200] and b"<Initiated>" not in body:
                 body = body.replace(b"<Upload>", b"<Upload><Initiated>2026-01-01T00:00:00.000Z</Initiated>")
             self.send_response_only(response.status)
-            for name, value in response.getheaders():
+            for name, value in response.headers:
                 if name.lower() not in ("content-length", "transfer-encoding"):
                     self.send_header(name, value)
-            self.send_header("Content-Length", response.getheader("Content-Length", "0") if self.command == "HEAD" else len(body))
+            self.send_header("Content-Length", dict(response.headers).get("Content-Length", "0") if self.command == "HEAD" else len(body))
             self.end_headers()
             self.wfile.write(body)
 
         do_HEAD = do_PUT = do_POST = do_DELETE = do_GET  # noqa: N815 - The base class requires these names.
 
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Relay) as relay:
-        threading.Thread(target=relay.serve_forever, daemon=True).start()
+        def forward(self, request):
+            with contextlib.closing(http.client.HTTPConnection(s3.url.removeprefix("http://"))) as server:
+                server.request(self.command, self.path, request, dict(self.headers))
+                response = server.getresponse()
+                return Response(response.status, response.getheaders(), response.read())
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Relay) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
-            yield f"http://127.0.0.1:{relay.server_port}"
+            yield f"http://127.0.0.1:{server.server_port}"
         finally:
-            relay.shutdown()
+            server.shutdown()
 
 
 @contextlib.contextmanager

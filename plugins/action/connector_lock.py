@@ -39,3 +39,4 @@ class ActionModule(HostAction):
         except (ArtifactError, OSError) as error:
             raise ValueError(f"spark_connectors: {error}") from None
         self.result["s3_locations"] = connectors.s3_locations(variables) if "s3" in connectors.of_version(variables) else {}
+        self.result["s3_conditional_writes"] = connectors.s3_conditional_writes(variables)

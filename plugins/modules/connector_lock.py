@@ -23,4 +23,5 @@ EXAMPLES = r"""
 RETURN = r"""
 lock: {description: The connectors and the jars' checksums for each Spark version., returned: success, type: dict}
 s3_locations: {description: The option of the same name for host_verify., returned: success, type: dict}
+s3_conditional_writes: {description: The option of the same name for host_verify., returned: success, type: str}
 """

@@ -79,6 +79,11 @@ options:
     description: S3 URLs, and whether each must be writable. If there are any, the module checks only these, and starts a JVM to do so.
     type: dict
     default: {}
+  s3_conditional_writes:
+    description: An S3 server without conditional writes causes a failure with V(required), and a warning with V(optional).
+    type: str
+    choices: [required, optional, unused]
+    default: optional
   record:
     description: The file that stores the result for the next run and for the status report.
     type: path
@@ -147,6 +152,7 @@ def main() -> None:
             "connect_user": {"type": "str", "default": ""},
             "job_user": {"type": "str", "default": ""},
             "s3_locations": {"type": "dict", "default": {}},
+            "s3_conditional_writes": {"type": "str", "choices": ["required", "optional", "unused"], "default": "optional"},
             "record": {"type": "path", "default": RECORD},
             "repeat": {"type": "bool", "default": False},
         }

@@ -13,6 +13,8 @@ MARKER = "spark.ha.connectors"
 EXTENSIONS = "spark.sql.extensions"
 #: The property that lists the modules which Spark omits when it resolves spark.jars.packages.
 EXCLUDES = "spark.jars.excludes"
+#: The property whose value false turns off the conditional writes of sparkd-writes.jar.
+CONDITIONAL_WRITES = "spark.ha.conditionalWrites"
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,11 +41,11 @@ CONNECTORS = {
         {
             "spark.sql.sources.commitProtocolClass": "org.apache.spark.internal.io.cloud.PathOutputCommitProtocol",
             "spark.sql.parquet.output.committer.class": "org.apache.spark.internal.io.cloud.BindingParquetOutputCommitter",
-            # Hadoop defines these two properties only for s3a: URLs.
-            "spark.hadoop.fs.s3.impl": "org.apache.hadoop.fs.s3a.S3AFileSystem",
+            # Hadoop defines these two properties only for s3a: URLs. In a JVM with sparkd-writes.jar, fs.s3a.impl names a subclass.
+            "spark.hadoop.fs.s3.impl": "${fs.s3a.impl}",
             "spark.hadoop.mapreduce.outputcommitter.factory.scheme.s3": "org.apache.hadoop.fs.s3a.commit.S3ACommitterFactory",
         },
-        ("spark.hadoop.fs.s3a.", "spark.sql.warehouse.dir"),
+        ("spark.hadoop.fs.s3a.", "spark.sql.warehouse.dir", CONDITIONAL_WRITES),
     ),
     "iceberg": Connector(
         dict.fromkeys(("3.5.0", "4.0.0", "4.1.0"), "org.apache.iceberg:iceberg-spark-runtime-{minor}_{scala}:1.12.0"),

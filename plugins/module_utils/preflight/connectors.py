@@ -49,7 +49,7 @@ def check(inventory: Inventory) -> Iterator[Problem]:
         yield from _check_s3_locations(values, hosts)
         yield from _check_s3_endpoint(values, hosts)
         yield from _check_s3_credentials(values, hosts)
-        yield from _overlapping_appends(versions, hosts)
+        yield from _check_conditional_writes(values, versions, hosts)
     else:
         yield from _without_s3(inventory, hosts)
 
@@ -116,12 +116,18 @@ def _without_s3(inventory: Inventory, hosts: tuple[str, ...]) -> Iterator[Proble
         yield Problem(hosts, name_list(unused), "", "Only the connector s3 reads these settings.", f"add s3 to {VARIABLE}.", warning=True)
 
 
-def _overlapping_appends(versions: Sequence[str], hosts: tuple[str, ...]) -> Iterator[Problem]:
-    # Before Hadoop 3.4, all writes to a directory share the subdirectory __magic, which each commit deletes (HADOOP-18797).
-    unsafe = [version for version in versions if version.startswith("3.") and connectors.release("s3", version)]
-    if unsafe:
-        problem = f"With Spark {name_list(unsafe)}, overlapping appends to one S3 directory can lose rows, although both report success."
-        yield Problem(hosts, VARIABLE, "s3", problem, "run one writer at a time, or use Iceberg or Spark 4.", warning=True)
+def _check_conditional_writes(values: Mapping[str, Any], versions: Sequence[str], hosts: tuple[str, ...]) -> Iterator[Problem]:
+    """Report Spark 4.0, whose Hadoop cannot send a conditional write. The first of `versions` is spark_version."""
+    unsafe = [version for version in versions if connectors.minor(version) == "4.0" and connectors.release("s3", version)]
+    if not unsafe or not connectors.uses_conditional_writes(values):
+        return
+    problem = (
+        f"Spark {name_list(unsafe)} has no conditional writes, so two drivers could commit the same Delta Lake version or stream batch "
+        "on S3. Jobs fail when they commit either there."
+    )
+    fix = f"use Spark 4.1.4 or 3.5.10 instead. {connectors.CONDITIONAL_WRITES_OPT_OUT}"
+    is_error = versions[0] in unsafe and "delta" in connectors.selected(values)
+    yield Problem(hosts, VARIABLE, "s3", problem, fix, warning=not is_error)
 
 
 def _check_s3_locations(values: Mapping[str, Any], hosts: tuple[str, ...]) -> Iterator[Problem]:

@@ -19,6 +19,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.account_ids import REPAIR
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.connectors import CONDITIONAL_WRITES_OPT_OUT
 from ansible_collections.spark_ha.standalone.plugins.module_utils.mounts import missing_disks
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import excerpt
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.journal import known_secrets
@@ -54,14 +55,41 @@ file=$(mktemp "$directory/.spark-ha-verify.XXXXXX") || exit
 echo test > "$file"; status=$?
 rm -f "$file"; exit $status
 """
-#: A PySpark program that tests the S3 locations in its arguments, and prints the step that failed in each.
+CONDITIONAL_STEP = "write conditionally to"
+#: A PySpark program that tests the S3 locations in its arguments, and prints the step that failed in each. It sends the same conditional
+#: writes as sparkd-writes.jar, which a new host does not have yet. Spark 4.0 cannot send them, which preflight reports.
 S3 = f"""
-import sys, uuid, pyspark
+import sys, tempfile, uuid, pyspark
 pyspark.SparkContext._ensure_initialized()
-apache = pyspark.SparkContext._jvm.org.apache
+jvm = pyspark.SparkContext._jvm
+apache = jvm.org.apache
 conf = apache.spark.deploy.SparkHadoopUtil.get().newConfiguration(apache.spark.SparkConf())
 for key, value in (("retry.limit", "0"), ("attempts.maximum", "1"), ("connection.establish.timeout", "15000")):
     conf.set("fs.s3a." + key, value)
+IF_ABSENT = "fs.option.create.conditional.overwrite"
+HAS_SDK_1 = apache.hadoop.util.VersionInfo.getVersion() == "3.3.4"
+
+def put_if_absent(files, path):
+    if not HAS_SDK_1:
+        files.createFile(path).must(IF_ABSENT, "true").build().close()
+        return
+    with tempfile.NamedTemporaryFile() as empty:
+        request = files.getWriteOperationHelper().createPutObjectRequest(files.pathToKey(path), jvm.java.io.File(empty.name))
+        request.putCustomRequestHeader("If-None-Match", "*")
+        files.getAmazonS3ClientForTesting("verification").putObject(request)
+
+def check_condition(files, path):
+    put_if_absent(files, path)
+    try:
+        put_if_absent(files, path)
+    except Exception as error:
+        if "Status Code: 412" not in str(error):
+            raise
+    else:
+        raise AssertionError("The server ignores the header If-None-Match, and has replaced an existing object")
+    finally:
+        files.delete(path, False)
+
 for url in sys.argv[1:]:
     step, path = "list", apache.hadoop.fs.Path(url.rstrip("/") + "/.spark-ha-verify-" + uuid.uuid4().hex)
     try:
@@ -74,6 +102,9 @@ for url in sys.argv[1:]:
         assert files.open(path).readUTF() == url
         step = "delete from"
         assert files.delete(path, False)
+        step = "{CONDITIONAL_STEP}"
+        if HAS_SDK_1 or files.hasPathCapability(path, IF_ABSENT):
+            check_condition(files, path.suffix("-conditional"))
     except Exception as error:
         print("{MARKER}" + url, step, " ".join(str(getattr(error, "java_exception", error)).split()), sep="\\t")
 """
@@ -96,6 +127,7 @@ class Request:
     connect_user: str = ""
     job_user: str = ""
     s3_locations: Mapping[str, bool] = field(default_factory=dict)
+    s3_conditional_writes: str = "optional"
 
 
 @dataclass(frozen=True)
@@ -189,12 +221,26 @@ class Verification:
         output, error = self._execute(spark, [sys.executable, "-B", "-c", S3, *locations], {**environment, **variables})
         failures = [text.splitlines()[0].split("\t") for text in output.split(MARKER)[1:]]
         for url, step, cause in [(", ".join(locations), "list", error)] if error else failures:
+            if step == CONDITIONAL_STEP:
+                self._report_conditional_write(url, cause)
+                continue
             (self.found.problems if step == "list" or locations[url] else self.found.warnings).append(
                 f"Spark cannot {step} {url}: {self._quote(re.sub(r's3a://[^ ]+ ', '', cause))}. Check that the bucket exists, and check "
                 "spark_s3_endpoint, spark_s3_region, and the permissions of spark_s3_access_key or of the instance role. If a private CA "
                 "issued the server's certificate, add that CA to Java's trust store on all hosts."
             )
         return self.found
+
+    def _report_conditional_write(self, url: str, cause: str) -> None:
+        message = (
+            f"Spark cannot {CONDITIONAL_STEP} {url}: {self._quote(cause)}. Delta Lake and the checkpoints of streams need conditional "
+            "writes, so that only one driver commits a version. Upgrade the S3 server to a release that supports If-None-Match. "
+            f"{CONDITIONAL_WRITES_OPT_OUT}"
+        )
+        if self.request.s3_conditional_writes == "required":
+            self.found.problems.append(message)
+        elif self.request.s3_conditional_writes == "optional":
+            self.found.warnings.append(message)
 
     def _check_user(self, user: Account, spark: Account, service: Session) -> None:
         environment = self._environment(user, rules.pam_variables(text_or_empty(Path(PAM_ENVIRONMENT))), login=True)

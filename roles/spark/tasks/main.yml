@@ -82,6 +82,7 @@
     spark_home: "{{ spark_home }}"
     conf_dir: "{{ spark_conf_dir }}"
     s3_locations: "{{ __spark_connectors.s3_locations }}"
+    s3_conditional_writes: "{{ __spark_connectors.s3_conditional_writes }}"
     record: /opt/spark-ha/s3-verification.json
     repeat: "{{ cluster_option.cluster_repeat_checks }}"
   when: __spark_connectors.s3_locations | default({}) | length > 0 and not ansible_check_mode

@@ -9,7 +9,7 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from data_servers import NO_METADATA, ROOT, spark_home, with_upload_dates
+from data_servers import NO_METADATA, ROOT, relay, spark_home
 from inventories import SMALL_CLUSTER
 from local_path_jobs import OPTIONS
 
@@ -65,7 +65,7 @@ def local_submit(home, master="local[1]"):
 
 def kill_and_repeat_append(home, s3, table):
     """Run killed_append_job.py twice, with a Spark from `install`. The first run must die, and the second must succeed."""
-    with with_upload_dates(s3) as endpoint, tempfile.TemporaryDirectory() as directory:
+    with relay(s3) as endpoint, tempfile.TemporaryDirectory() as directory:
         command = [*local_submit(home), "--conf", f"spark.hadoop.fs.s3a.endpoint={endpoint}"]
         command += [Path(__file__).with_name("killed_append_job.py"), table]
         for expected in (-signal.SIGKILL, 0):
@@ -73,12 +73,19 @@ def kill_and_repeat_append(home, s3, table):
             assert done.returncode == expected, done.stdout[-3000:] + done.stderr[-3000:]
 
 
-def append_twice(home, s3, table, applications):
+def append_twice(home, s3, table, applications, options=()):
     """Run the overlapping writes of appends_job.py in one application or in two, with a Spark from `install`. Both must succeed."""
     environ = client_environment(home)
-    with with_upload_dates(s3) as endpoint, tempfile.TemporaryDirectory() as signals, ThreadPoolExecutor() as threads:
+    with relay(s3) as endpoint, tempfile.TemporaryDirectory() as signals, ThreadPoolExecutor() as threads:
         command = local_submit(home, "local[2]" if applications == 1 else "local[1]")  # Each write has one core.
-        command += ["--conf", f"spark.hadoop.fs.s3a.endpoint={endpoint}", Path(__file__).with_name("appends_job.py"), table, signals]
+        command += [
+            *options,
+            "--conf",
+            f"spark.hadoop.fs.s3a.endpoint={endpoint}",
+            Path(__file__).with_name("appends_job.py"),
+            table,
+            signals,
+        ]
 
         def run(writes):
             return subprocess.run([*command, *writes], cwd=signals, env=environ, capture_output=True, text=True, timeout=600)

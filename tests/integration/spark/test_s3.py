@@ -7,20 +7,22 @@ import subprocess
 import sys
 
 import pytest
-from data_servers import NO_METADATA, block, recipes, seaweedfs
+from data_servers import NO_METADATA, Response, block, recipes, relay, seaweedfs
 from helper_files import HELPERS
 from local_path_jobs import OPTIONS
 from s3_jobs import APPENDED, append_twice, install
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.probe import Request, Verification
+from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.rules import Findings
 from sparkd.config import files
 from sparkd.up import LocalCluster
 
 pytestmark = pytest.mark.gate
+versions = pytest.mark.parametrize("version", ["4.3.0", pytest.param("3.5.10", marks=pytest.mark.interop)])
 
 
-@pytest.mark.parametrize("version", ["4.3.0", pytest.param("3.5.10", marks=pytest.mark.interop)])
+@versions
 def test_a_job_without_any_s3_settings_uses_the_clusters_buckets_and_its_own(tmp_path, version, orphans):
     from pyarrow.parquet import read_table
 
@@ -60,6 +62,33 @@ def test_a_job_without_any_s3_settings_uses_the_clusters_buckets_and_its_own(tmp
         assert "SparkListenerApplicationEnd" in events
         assert [key for pair in s3.keys.values() for key in pair if key in events + done.stderr] == []
 
-        if version != "3.5.10":  # tests/lab/connectors/test_tables.py has the other cases.
-            append_twice(home, s3, "s3a://lake/data/appends", applications=1)
-            assert s3.column("lake/data/appends") == APPENDED
+        # tests/lab/connectors/test_tables.py has the other cases.
+        append_twice(home, s3, "s3a://lake/data/appends", applications=1)
+        assert s3.column("lake/data/appends") == APPENDED
+
+
+@versions
+def test_the_hosts_check_reports_a_server_without_conditional_writes(tmp_path, version):
+    def break_condition(path, headers, forward):
+        if "If-None-Match" in headers and "/rejects/" in path:
+            return Response(501, body=b"<Error><Code>NotImplemented</Code></Error>")
+        if "If-None-Match" in headers and "/ignores/" in path and path[1:] in s3.objects("lake"):
+            s3.files.delete_file(path[1:])
+        return forward()
+
+    def verify(need):
+        locations = {f"s3a://lake/{name}": False for name in ("obeys", "ignores", "rejects")}
+        request = Request(getpass.getuser(), str(home), f"{tmp_path}/conf", s3_locations=locations, s3_conditional_writes=need)
+        return Verification(request).run()
+
+    with seaweedfs(tmp_path) as s3, relay(s3, break_condition) as endpoint:
+        home = install(tmp_path, recipes(["S3"], s3) | {"spark_version": version, "spark_s3_endpoint": endpoint})
+        required = verify("required")
+        ignored, rejected = required.problems
+        assert ignored.startswith("Spark cannot write conditionally to s3a://lake/ignores: The server ignores the header If-None-Match")
+        assert rejected.startswith("Spark cannot write conditionally to s3a://lake/rejects: ")
+        assert required.warnings == []
+        optional = verify("optional")
+        assert (len(optional.problems), len(optional.warnings)) == (0, 2)
+        assert verify("unused") == Findings()
+        assert s3.objects("lake") == []

@@ -1,5 +1,6 @@
 """Overlapping appends and table formats on loopback, with the jars and the configuration that the role installs."""
 
+import collections
 import dataclasses
 import json
 import os
@@ -7,13 +8,15 @@ import secrets
 import subprocess
 import sys
 import tempfile
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import file_server
 import pytest
-from data_servers import NO_METADATA, S3, block, postgresql, recipes, seaweedfs
-from local_path_jobs import submit
+from data_servers import NO_METADATA, S3, Response, block, postgresql, recipes, relay, seaweedfs
+from local_path_jobs import OPTIONS, submit
+from polling import until
 from pyarrow.dataset import dataset
 from s3_jobs import APPENDED, append_twice, client_environment, install, kill_and_repeat_append, local_submit
 from unshared_cluster import UnsharedCluster
@@ -34,6 +37,8 @@ from pyspark.sql import SparkSession
 spark = SparkSession.builder.config("spark.databricks.delta.snapshotPartitions", 1).getOrCreate()
 """
 KINDS = ("delta", "iceberg", "stream")
+ENDPOINT = "spark.hadoop.fs.s3a.endpoint"
+DELTA_VERSION_1 = f"/_delta_log/{1:020}.json"
 
 
 @dataclasses.dataclass
@@ -43,10 +48,11 @@ class Spark:
     s3: S3
     catalog: dict  # The properties of the recipe for one catalog.
 
-    def cluster(self, directory, **sizes):
+    def cluster(self, directory, properties=(), **sizes):
         defaults = files.properties((self.home.parent / "conf/spark-defaults.conf").read_text())
         del defaults["spark.master"]
         defaults["spark.eventLog.enabled"] = "false"
+        defaults.update(properties)
         environ = os.environ | NO_METADATA | {"SPARK_HOME": str(self.home)}
         return UnsharedCluster(directory, masters=1, recovery="none", environ=environ, properties=defaults, **sizes)
 
@@ -91,15 +97,14 @@ def local_ids(directory):
 
 @all_versions
 @pytest.mark.parametrize("applications", [1, 2])
-def test_overlapping_appends_on_s3_keep_all_rows_only_with_spark_4(spark, applications):
+def test_overlapping_appends_on_s3_keep_all_rows(spark, applications):
     path = f"lake/data/{secrets.token_hex(4)}"
-    append_twice(spark.home, spark.s3, f"s3a://{path}", applications)
-    ids = spark.s3.column(path)
-    print(f"{len(ids)} of {len(APPENDED)} rows")
-    if spark.version.startswith("3."):
-        assert set(ids) < set(APPENDED), "the limit in docs/data.md and in preflight no longer applies"
-    else:
-        assert ids == APPENDED
+    # With this common setting, Spark 3.5 selects Hadoop's committer by its class name.
+    append_twice(
+        spark.home, spark.s3, f"s3a://{path}", applications, ["--conf=spark.hadoop.fs.s3a.bucket.lake.committer.magic.enabled=true"]
+    )
+    assert spark.s3.column(path) == APPENDED
+    assert [name for name in spark.s3.objects(path) if "__magic" in name] == []
 
 
 @oldest_and_newest
@@ -138,6 +143,125 @@ def test_two_delta_writers_on_a_mounted_directory_commit_different_versions(spar
     actions = [json.loads(line) for version in versions for line in version.read_text().splitlines()]
     committed = [str(tmp_path / "table" / action["add"]["path"]) for action in actions if "add" in action]
     assert (len(versions), sorted(dataset(committed).to_table()["id"].to_pylist())) == (3, list(range(30)))
+
+
+def delta_ids(s3, table):
+    """Return the ids of a Delta table on S3 that has only appends."""
+    versions = [path for path in s3.objects(f"{table}/_delta_log") if path.endswith(".json")]
+    actions = [json.loads(line) for version in versions for line in s3.read(version).splitlines()]
+    return s3.column([f"{table}/{action['add']['path']}" for action in actions if "add" in action])
+
+
+@all_versions
+def test_two_delta_writers_on_s3_commit_different_versions(spark, tmp_path):
+    tables = {scheme: f"lake/data/{secrets.token_hex(4)}" for scheme in ("s3a", "s3")}
+    both_writers = threading.Barrier(2, timeout=300)
+    arrivals = []
+
+    def delay_first_version(path, headers, forward):
+        if path.endswith(DELTA_VERSION_1):
+            arrivals.append(path)
+            both_writers.wait()
+        return forward()
+
+    def append(start, options=()):
+        writes = [f"spark.range({start}, {start + 10}).write.format('delta').mode('append').save('{url}')" for url in urls]
+        run_locally(spark, "\n".join(writes), tmp_path, options=options)
+
+    urls = [f"{scheme}://{table}" for scheme, table in tables.items()]
+    append(0)
+    with relay(spark.s3, delay_first_version) as endpoint, ThreadPoolExecutor() as threads:
+        list(threads.map(append, (10, 20), [[f"--conf={ENDPOINT}={endpoint}"]] * 2))
+    assert len(arrivals) == 4, "the writers did not both try to commit version 1 of each table"
+    assert [delta_ids(spark.s3, table) for table in tables.values()] == [list(range(30))] * 2
+
+
+def commit_batches(spark, tmp_path, urls, options=()):
+    """Run checkpoint_job.py behind a relay with the faults that the URLs name. Return each URL's results."""
+    both_writers = threading.Barrier(2, timeout=60)
+    requests = collections.Counter()
+
+    def inject_fault(path, headers, forward):
+        fault, name = path.split("/")[-2:]
+        if name != "0":
+            return forward()
+        requests[path] += 1
+        if fault.startswith("race"):
+            both_writers.wait()
+        if fault == "lost-response" and requests[path] == 1:
+            forward()
+            return Response(500)
+        if fault == "busy" and requests[path] == 1:
+            return Response(409, body=b"<Error><Code>ConditionalRequestConflict</Code></Error>")
+        if fault == "unsupported" and "If-None-Match" in headers:
+            return Response(501, body=b"<Error><Code>NotImplemented</Code></Error>")
+        return forward()
+
+    with relay(spark.s3, inject_fault) as endpoint:
+        program = (HERE / "checkpoint_job.py").read_text()
+        output = run_locally(spark, program, tmp_path, {"CHECKPOINTS": " ".join(urls)}, [f"--conf={ENDPOINT}={endpoint}", *options])
+    return json.loads(output.splitlines()[-1])
+
+
+@all_versions
+@pytest.mark.parametrize("scheme", ["s3a", "s3"])
+def test_only_one_of_two_writers_commits_a_streams_batch_on_s3(spark, tmp_path, scheme):
+    root = f"lake/data/{secrets.token_hex(4)}"
+    urls = [f"{scheme}://{root}/{fault}" for fault in ("race", "race-with-equal-content", "lost-response", "busy", "unsupported")]
+    race, equal_race, lost_response, busy, (unsupported,) = commit_batches(spark, tmp_path, urls)
+    assert sorted(race) == sorted(equal_race) == ["committed", "conflict"]
+    assert spark.s3.read(f"{root}/race/0") == f"writer {race.index('committed')}"
+    assert lost_response == busy == ["committed"]
+    assert spark.s3.objects(f"{root}/lost-response") == [f"{root}/lost-response/0"]
+    assert "supports the header If-None-Match" in unsupported
+    assert f"{root}/unsupported/0" not in spark.s3.objects(root)
+
+
+@pytest.mark.parametrize("spark", ["4.1.4"], indirect=True)
+def test_a_commit_without_conditional_writes_fails_unless_they_are_turned_off(spark, tmp_path):
+    root = f"lake/data/{secrets.token_hex(4)}"
+    like_spark_4_0 = "--conf=spark.hadoop.fs.s3a.create.conditional.enabled=false"
+    ((error,),) = commit_batches(spark, tmp_path, [f"s3a://{root}/rejected"], [like_spark_4_0])
+    assert "Use Spark 3.5, or Spark 4.1 or later" in error
+    turned_off = [like_spark_4_0, "--conf=spark.ha.conditionalWrites=false"]
+    assert commit_batches(spark, tmp_path, [f"s3a://{root}/unsupported"], turned_off) == [["committed"]]
+    assert [path for path in spark.s3.objects(root) if path.endswith("/0")] == [f"{root}/unsupported/0"]
+
+
+@all_versions
+def test_a_supervised_delta_stream_on_s3_has_each_row_once_although_its_old_attempt_still_writes(spark, tmp_path):
+    root = f"lake/data/{secrets.token_hex(4)}"
+    is_committing, may_commit = threading.Event(), threading.Event()
+
+    def delay_old_attempt(path, headers, forward):
+        if path.endswith(DELTA_VERSION_1):
+            is_committing.set()
+            may_commit.wait(600)
+        return forward()
+
+    with (
+        relay(spark.s3, delay_old_attempt) as endpoint,
+        spark.cluster(tmp_path, {"spark.worker.timeout": "15"}, workers=2, cores=1) as cluster,
+    ):
+        (cluster.shared / "input").mkdir()
+        for batch in range(3):
+            (cluster.shared / f"input/{batch}.csv").write_text("".join(f"{batch * 10 + row}\n" for row in range(10)))
+        command = [sys.executable, "-m", "sparkd.cli", "submit", "--masters", "{}:{}".format(*cluster.rest[0]), "--supervise", *OPTIONS]
+        command += ["--py", HERE / "overlapping_stream_job.py", "--", cluster.shared, f"s3a://{root}", endpoint]
+        driver_id = subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip()
+        assert is_committing.wait(300)
+        (old_worker,) = (name for name in cluster.disks if (cluster.work_dir(name) / driver_id).exists())
+        cluster.pause(old_worker)
+        try:
+            cluster.wait_driver(driver_id, "FINISHED", timeout_s=300)
+            assert delta_ids(spark.s3, f"{root}/table") == list(range(40))
+            may_commit.set()
+            until((cluster.shared / "old-result").exists, 300)
+        finally:
+            may_commit.set()
+            cluster.resume(old_worker)
+    assert delta_ids(spark.s3, f"{root}/table") == list(range(40))
+    assert "ConcurrentTransactionException" in (cluster.shared / "old-result").read_text()
 
 
 @oldest_and_newest

@@ -14,10 +14,12 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog 
 from sparkd.core.values import DriverDescription
 from sparkd.processes.launching import driver
 from sparkd.rpc.spark.messages import Command
-from sparkd.shared.connectors import EXCLUDES, EXTENSIONS, INSTALLED, configured
+from sparkd.shared.connectors import CONDITIONAL_WRITES, EXCLUDES, EXTENSIONS, INSTALLED, configured
 
 S3 = {"spark_connectors": ["s3"], "spark_s3_access_key": "hidden-1", "spark_s3_secret_key": "hidden-2\n", "spark_s3_region": ""}
 S3 |= {"spark_s3_endpoint": "http://s3.test:9000/", "spark_s3_locations": ["lake", "s3://a.b/c"], "spark_warehouse_dir": "s3a://tables/w"}
+S3_AND_DELTA = S3 | {"spark_connectors": ["s3", "delta"]}
+TURNED_OFF = {"spark_defaults": {CONDITIONAL_WRITES: False}}
 DELTA, CATALOG = "io.delta.sql.DeltaSparkSessionExtension", "spark.sql.catalog.spark_catalog"
 
 
@@ -120,8 +122,9 @@ def test_the_clusters_keys_apply_only_to_its_buckets_and_stay_out_of_bundles():
         (S3 | {"spark_separate_users": True, "spark_history_dir": "s3a://logs/a"}, "spark_connectors", True, "a mounted directory"),
         (S3 | {"spark_s3_locations": ["lake.2024/data"]}, "spark_s3_locations", False, "bucket's name"),
         (S3 | {"spark_warehouse_dir": "s3a://my_lake/w"}, "spark_warehouse_dir", False, "bucket's name"),
-        (S3 | {"spark_version": "3.5.10"}, "spark_connectors", True, "3.5.10, overlapping appends"),
-        (S3 | {"spark_extra_versions": ["3.5.9"], "spark_daemons": "sparkd"}, "spark_connectors", True, "3.5.9, overlapping appends"),
+        (S3_AND_DELTA | {"spark_version": "4.0.4"}, "spark_connectors", False, "use Spark 4.1.4"),
+        (S3 | {"spark_version": "4.0.4"}, "spark_connectors", True, "4.0.4 has no conditional writes"),
+        (S3_AND_DELTA | {"spark_extra_versions": ["4.0.4"], "spark_daemons": "sparkd"}, "spark_connectors", True, "4.0.4 has no"),
         ({"spark_s3_region": "x"}, "spark_s3_region", True, "add s3"),
         ({"spark_history_dir": "s3a://a/b"}, "spark_history_dir", True, "add s3"),
         ({"spark_extra_jars": ["hadoop-aws-3.3.4.jar", "bundle-2.1.jar"]}, "spark_extra_jars", True, "Hadoop 3.5.0"),
@@ -140,6 +143,28 @@ def test_preflight_accepts_the_connector_and_hand_picked_jars():
     jars = {"spark_warehouse_dir": "s3a://a/b", "spark_extra_jars": ["hadoop-aws-3.5.0.jar", "bundle-2.1.jar", "x_2.13-2.12.jar"]}
     no_catalog = {"spark_catalog_url": "none"}
     assert rules.check(inventory(everyone=S3 | no_catalog)) == rules.check(inventory(everyone=jars | no_catalog)) == []
+
+
+@pytest.mark.parametrize("given", [{"spark_version": "3.5.10"}, {"spark_version": "4.1.4"}, {"spark_version": "4.0.4"} | TURNED_OFF])
+def test_preflight_accepts_delta_lake_on_s3_with_conditional_writes_or_after_they_are_turned_off(given):
+    assert list(preflight.check(inventory(everyone=S3_AND_DELTA | given))) == []
+
+
+@pytest.mark.parametrize(
+    ("variables", "expected"),
+    [
+        (S3, "optional"),
+        (S3_AND_DELTA, "required"),
+        ({"spark_connectors": ["s3", "delta-connect"]}, "required"),
+        (S3_AND_DELTA | TURNED_OFF, "unused"),
+    ],
+)
+def test_only_delta_lake_requires_an_s3_server_with_conditional_writes(variables, expected):
+    assert connectors.s3_conditional_writes(variables) == expected
+
+
+def test_a_driver_inherits_the_property_that_turns_conditional_writes_off():
+    assert configured({}, ["s3"], {CONDITIONAL_WRITES: "false"})[CONDITIONAL_WRITES] == "false"
 
 
 @pytest.mark.parametrize("bucket", ["2024", "2024.lake", "lake-2024", "data.example.org"])

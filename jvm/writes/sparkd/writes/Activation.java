@@ -33,13 +33,30 @@ public class Activation extends FilterFileSystem {
             if (Objects.equals(site.get(ExclusiveLocalFs.IMPLEMENTATION_KEY), ExclusiveLocalFs.STOCK_IMPLEMENTATION)) {
                 activate("local-fs", ExclusiveLocalFs.class);
             }
+            if (Activation.class.getResource("/org/apache/hadoop/fs/s3a/S3AFileSystem.class") != null) {
+                activateS3(site);
+            }
         } catch (RuntimeException | LinkageError error) {
             LOG.warn("Retried or overlapping writes to a shared directory can lose or repeat rows: {}", error.toString());
         }
     }
 
+    /** Uses class names, so that a JVM loads S3's classes only when it opens an S3 URL. */
+    private static void activateS3(Configuration site) {
+        if ("org.apache.hadoop.fs.s3a.S3AFileSystem".equals(site.get("fs.s3a.impl"))) {
+            activate("s3-file-system", "sparkd.s3.ExclusiveS3FileSystem");
+        }
+        if ("org.apache.hadoop.fs.s3a.S3A".equals(site.get("fs.AbstractFileSystem.s3a.impl"))) {
+            activate("s3-file-context", "sparkd.s3.ExclusiveS3A");
+        }
+    }
+
     private static void activate(String name, Class<?> implementation) {
-        System.setProperty("sparkd.writes." + name, implementation.getName());
+        activate(name, implementation.getName());
+    }
+
+    private static void activate(String name, String className) {
+        System.setProperty("sparkd.writes." + name, className);
         Configuration.addDefaultResource("sparkd/writes/" + name + ".xml");
     }
 

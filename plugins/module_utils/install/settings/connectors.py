@@ -7,8 +7,10 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import CONNECTORS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_dict
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import CONDITIONAL_WRITES, CONNECTORS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import numbers_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 
@@ -26,6 +28,7 @@ _BUILT_FOR = {
     "Hadoop": r"hadoop-(?:aws|azure|azure-datalake|aliyun|gcp)[-:](\d+\.\d+\.\d+)",
     "Spark": r"(?:spark-(?:[\w-]+-kafka-0-10|hadoop-cloud|avro|protobuf)_2\.1\d[-:]|iceberg-spark-runtime-|delta-spark_)([3-9]\.\d+)",
 }
+CONDITIONAL_WRITES_OPT_OUT = f"If only one driver writes at a time, you can set {CONDITIONAL_WRITES}: false in spark_defaults."
 _S3A = "org.apache.hadoop.fs.s3a."
 
 
@@ -106,6 +109,19 @@ def s3_locations(variables: Variables) -> dict[str, bool]:
     given = ["s3a://" + re.sub(r"^s3[an]?://", "", str(entry).strip()) for entry in variables.get("spark_s3_locations") or ()]
     own = [str(variables.get(name)).strip() for name in ("spark_history_dir", "spark_warehouse_dir")]
     return dict.fromkeys(given, False) | {url: True for url in own if url.startswith("s3a://")}
+
+
+def uses_conditional_writes(variables: Variables) -> bool:
+    """Return whether spark_defaults leaves conditional writes on."""
+    defaults = written(as_dict(variables.get("spark_defaults")) or {})
+    return defaults.get(CONDITIONAL_WRITES, "").strip().lower() != "false"
+
+
+def s3_conditional_writes(variables: Variables) -> str:
+    """Return the option of host_verify that says whether the S3 server must support conditional writes."""
+    if not uses_conditional_writes(variables):
+        return "unused"
+    return "required" if "delta" in selected(variables) else "optional"
 
 
 def s3_properties(variables: Variables, with_keys: bool = True) -> dict[str, Any]:
