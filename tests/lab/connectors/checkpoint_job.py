@@ -18,7 +18,8 @@ managers = streaming.CheckpointFileManager if spark.version < "4.1" else streami
 
 def commit(url, content):
     directory = apache.hadoop.fs.Path(url)
-    manager = managers.create(directory, spark._jsc.hadoopConfiguration())
+    manager = managers.create(directory, spark._jsparkSession.sessionState().newHadoopConf())
+    manager.mkdirs(directory)
     stream = manager.createAtomic(apache.hadoop.fs.Path(directory, "0"), False)
     stream.writeBytes(content)
     try:
