@@ -75,7 +75,7 @@
   tags: [spark_configure]
 
 # This also creates the event log directory, without which no history server or application starts.
-- name: Write, read and delete an object in each S3 location
+- name: Test writes, reads, deletes and conditional writes in each S3 location
   become: true
   host_verify:
     user: "{{ spark_user }}"
