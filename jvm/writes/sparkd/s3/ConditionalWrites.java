@@ -23,7 +23,7 @@ import org.apache.hadoop.io.IOUtils;
 import org.apache.hadoop.util.VersionInfo;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import sparkd.writes.Activation;
+import sparkd.writes.Switches;
 
 /**
  * Commits a Delta Lake version or a stream's batch with the header If-None-Match, so that only one writer succeeds.
@@ -61,7 +61,7 @@ final class ConditionalWrites {
 
     /** Reads only the application's property, because all sessions share one cached file system. */
     private static boolean isEnabled() {
-        return Activation.isEnabled(KEY, new Configuration(false));
+        return Switches.isEnabled(KEY, new Configuration(false));
     }
 
     /** Returns a stream whose close() creates the target, or throws FileAlreadyExistsException. */
