@@ -12,7 +12,7 @@ from typing import Any
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings, steps, tables
+from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import constraints, settings, steps, tables
 
 DOCUMENTATION = r"""
 module: table_catalog
@@ -20,13 +20,14 @@ short_description: Test and prepare the catalog that spark_catalog_url configure
 description:
   - The step V(login) tests the login, unless the settings are those of the host's record. It needs only Spark's jars.
   - The step V(prepare) creates the schema with the deployed configuration, and lists the warehouse's tables that the catalog lacks.
+  - The step V(constrain) adds Hive's unique constraints to the schema's existing tables. If duplicates exist, it fails with their repair.
   - The step V(record) stores a digest of the settings, so that later runs do not need the database.
   - The step V(require_unchanged) fails on a deployed host unless the settings are those of its record.
 options:
   step:
     description: The step to run.
     type: str
-    choices: [login, prepare, record, require_unchanged]
+    choices: [login, prepare, constrain, record, require_unchanged]
     required: true
   url:
     description: The value of C(spark_catalog_url).
@@ -99,7 +100,8 @@ def _installation(options: dict[str, Any]) -> steps.Installation:
 
 
 def _record_content(options: dict[str, Any]) -> bytes:
-    values = json.dumps([options["url"], options["password"], options["warehouse"]])
+    constraint_names = [constraint.name for constraint in constraints.CONSTRAINTS]
+    values = json.dumps([options["url"], options["password"], options["warehouse"], constraint_names])
     return json.dumps({"passed": hashlib.sha256(values.encode()).hexdigest()}).encode() + b"\n"
 
 
@@ -135,6 +137,13 @@ def prepare(module: AnsibleModule) -> dict[str, Any]:
     return {"statements": contents.statements}
 
 
+def constrain(module: AnsibleModule) -> dict[str, Any]:
+    """Add the missing unique constraints."""
+    options = module.params
+    steps.add_constraints(_installation(options), settings.parse_url(options["url"].strip()), options["password"])
+    return {}
+
+
 def record(module: AnsibleModule) -> dict[str, Any]:
     """Record that the settings have passed. Only root can read the digest, which would allow guesses of the password."""
     path = Path(module.params["record"])
@@ -147,8 +156,8 @@ def require_unchanged(module: AnsibleModule) -> dict[str, Any]:
     """Fail before a run stops the cluster. The login test comes later in that run, and its failure would leave the cluster stopped."""
     if Path(module.params["conf_dir"], "spark-defaults.conf").exists() and not _is_recorded(module.params):
         raise steps.CatalogError(
-            "This run changes the catalog's settings, and also stops the cluster to change its security settings. Nothing was stopped. "
-            "First run site.yml with the new catalog and the deployed security settings, such as cluster_secure. Then change those."
+            "This run changes the catalog's settings or schema, and also stops the cluster to change its security settings. Nothing was "
+            "stopped. First run site.yml with the deployed security settings, such as cluster_secure. Then change those settings."
         )
     return {}
 
@@ -157,7 +166,7 @@ def main() -> None:
     """Run the module."""
     module = AnsibleModule(
         argument_spec={
-            "step": {"type": "str", "choices": ["login", "prepare", "record", "require_unchanged"], "required": True},
+            "step": {"type": "str", "choices": ["login", "prepare", "constrain", "record", "require_unchanged"], "required": True},
             "url": {"type": "str", "required": True},
             "password": {"type": "str", "default": "", "no_log": True},
             "warehouse": {"type": "str", "required": True},
@@ -169,9 +178,9 @@ def main() -> None:
             "repeat": {"type": "bool", "default": False},
         }
     )
-    step = {"login": login, "prepare": prepare, "record": record, "require_unchanged": require_unchanged}[module.params["step"]]
+    functions = {"login": login, "prepare": prepare, "constrain": constrain, "record": record, "require_unchanged": require_unchanged}
     try:
-        result = step(module)
+        result = functions[module.params["step"]](module)
     except (steps.CatalogError, OSError, ValueError) as error:
         module.fail_json(msg=str(error))
     module.exit_json(changed=False, **result)

@@ -8,12 +8,13 @@ import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileStatus;
 import org.apache.hadoop.fs.LocalFileSystem;
 import org.apache.hadoop.fs.Path;
-import org.apache.hadoop.fs.RawLocalFileSystem;
 import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.util.Progressable;
+import sparkd.warehouse.SharingRawFileSystem;
 
 /**
- * The file: file system of an executor. It reads uploaded files from the executor's copy, and applies CopyCheck and WriteCheck.
+ * The file: file system of an executor. It reads uploaded files from the executor's copy, and applies CopyCheck, WriteCheck and
+ * SharedWarehouse.
  *
  * Hadoop selects the last class that META-INF/services registers for a scheme, unless fs.file.impl is set.
  */
@@ -38,7 +39,7 @@ public class ExecutorFileSystem extends LocalFileSystem {
         return super.open(path, buffer);
     }
 
-    private static class Raw extends RawLocalFileSystem {
+    private static class Raw extends SharingRawFileSystem {
         @Override
         public File pathToFile(Path path) {
             File file = super.pathToFile(path);

@@ -44,6 +44,7 @@ CLUSTER_WIDE = (
     "spark_shuffle_port",
     "spark_history_dir",
     "spark_warehouse_dir",
+    "spark_share_tables",
     "spark_catalog_url",
     "spark_user",
     "spark_uid",

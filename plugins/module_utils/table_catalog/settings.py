@@ -25,6 +25,21 @@ URL_KEY = "spark.hadoop.javax.jdo.option.ConnectionURL"
 DRIVER_KEY = "spark.hadoop.javax.jdo.option.ConnectionDriverName"
 USER_KEY = "spark.hadoop.javax.jdo.option.ConnectionUserName"
 PASSWORD_KEY = "spark.hadoop.javax.jdo.option.ConnectionPassword"  # noqa: S105 - This is a name.
+#: The property of jvm/writes/sparkd/warehouse/SharedWarehouse.java.
+SHARED_WAREHOUSE_KEY = "spark.ha.sharedWarehouse"
+
+#: By default, the driver waits forever for a server that has stopped responding. The timeout in seconds must allow a large query.
+_DEFAULT_OPTIONS = {"socketTimeout": "60", "tcpKeepAlive": "true"}
+#: Maps libpq's names of options to the driver's names. The driver silently ignores an option that it does not know.
+_DRIVER_NAMES = {
+    "channel_binding": "channelBinding",
+    "connect_timeout": "connectTimeout",
+    "gssencmode": "gssEncMode",
+    "require_auth": "requireAuth",
+    "sslnegotiation": "sslNegotiation",
+}
+#: These options are the driver's equivalent of libpq's sslrootcert=system. They select Java's trust store.
+_SYSTEM_TRUST = {"sslmode": "verify-full", "sslfactory": "org.postgresql.ssl.DefaultJavaSSLFactory"}
 
 _URL = re.compile(r"(?:jdbc:)?postgres(?:ql)?://(?:(?P<login>[^/?]*)@)?(?P<servers>[^/?@]*)/(?P<database>[^/?@\s]+)(?:\?(?P<query>\S*))?")
 _PASSWORD_OPTION = re.compile(r"(?i)password\s*=")
@@ -64,13 +79,22 @@ def parse_url(url: str) -> Database:
         address = _SERVER.fullmatch(server)
         if address is None or not 0 < int(address["port"] or 1) <= _MAX_PORT:
             raise ValueError(f"{server!r} is not a host with an optional port.")
-    options = dict(parse_qsl(match["query"] or ""))
-    user = options.pop("user", unquote(match["login"] or DEFAULT_USER))
+    options = _driver_options(match["query"] or "")
+    user = options.pop("user", "") or unquote(match["login"] or DEFAULT_USER)
     if len(servers) > 1:
         # By default, the driver uses the first server that responds, even a read-only replica.
         options.setdefault("targetServerType", "primary")
-    query = f"?{urlencode(options, safe='/', quote_via=quote)}" if options else ""
-    return Database(f"jdbc:postgresql://{match['servers']}/{match['database']}{query}", user)
+    query = urlencode(options, safe="/", quote_via=quote)
+    return Database(f"jdbc:postgresql://{match['servers']}/{match['database']}?{query}", user)
+
+
+def _driver_options(query: str) -> dict[str, str]:
+    """Return the JDBC driver's options for a URL's query. The option `ssl` needs no value."""
+    options = {_DRIVER_NAMES.get(name, name): value for name, value in parse_qsl(query, keep_blank_values=True)}
+    if options.get("sslrootcert") == "system":
+        del options["sslrootcert"]
+        options = _SYSTEM_TRUST | options
+    return _DEFAULT_OPTIONS | options
 
 
 def properties(variables: Variables) -> dict[str, str]:
@@ -91,3 +115,9 @@ def properties(variables: Variables) -> dict[str, str]:
         # A new table would otherwise copy the mode of a mounted warehouse, and other users could add files to the table.
         "spark.hadoop.hive.warehouse.subdir.inherit.perms": "false",
     }
+
+
+def sharing_properties(variables: Variables) -> dict[str, str]:
+    """Return the property that makes the new tables of a mounted warehouse readable by all users."""
+    warehouse = variables["spark_warehouse_dir"]
+    return {SHARED_WAREHOUSE_KEY: warehouse} if variables.get("spark_share_tables") and warehouse.startswith("/") else {}

@@ -1,17 +1,16 @@
-"""Test the login to the catalog's database, and create the schema through Spark. This code runs as root on a host."""
+"""Test the login to the catalog's database, and create the schema with its constraints. This code runs as root on a host."""
 
 from __future__ import annotations
 
+import contextlib
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import jvm, tables
+from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import constraints, jvm, tables
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog.settings import PASSWORD_VARIABLE, URL_VARIABLE, Database
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog.storage import HadoopStorage, MountedStorage
 
-#: The timeout for each server of the URL.
-CONNECT_TIMEOUT_S = 10
-RESPONSE_TIMEOUT_S = 60
 #: Returns whether the server accepts writes, and whether the schema exists or the user may create it.
 _ACCESS_QUERY = """
 SELECT current_setting('transaction_read_only') = 'off',
@@ -53,21 +52,26 @@ class Contents:
     statements: list[str]
 
 
-def check_login(spark: Installation, database: Database, password: str) -> None:
-    """Log in with the JDBC driver that jobs use. This needs no configuration file. Raises CatalogError."""
+@contextlib.contextmanager
+def connect(spark: Installation, database: Database, password: str) -> Iterator[Any]:
+    """Yield a connection of the JDBC driver that jobs use. This needs no configuration file. Raises JvmError."""
     class_path = f"{spark.spark_home}/extra-jars/*:{spark.spark_home}/jars/*"
-    options = {"user": database.user, "password": password, "connectTimeout": CONNECT_TIMEOUT_S, "socketTimeout": RESPONSE_TIMEOUT_S}
+    with jvm.running([spark.java, "-cp", class_path, jvm.MAIN_CLASS], spark.spark_home, spark.user, {}) as java:
+        properties = java.classes.java.util.Properties()
+        properties.setProperty("user", database.user)
+        properties.setProperty("password", password)
+        with contextlib.closing(java.classes.org.postgresql.Driver().connect(database.jdbc_url, properties)) as connection:
+            yield connection
+
+
+def check_login(spark: Installation, database: Database, password: str) -> None:
+    """Log in, and check that the user can write the catalog. Raises CatalogError."""
     try:
-        with jvm.running([spark.java, "-cp", class_path, jvm.MAIN_CLASS], spark.spark_home, spark.user, {}) as java:
-            properties = java.classes.java.util.Properties()
-            for name, value in options.items():
-                properties.setProperty(name, str(value))
-            connection = java.classes.org.postgresql.Driver().connect(database.jdbc_url, properties)
+        with connect(spark, database, password) as connection:
             row = connection.createStatement().executeQuery(_ACCESS_QUERY)
             row.next()
             is_writable = row.getBoolean(1)
             may_create = row.getBoolean(2)
-            connection.close()
     except jvm.JvmError as error:
         raise CatalogError(f"The user {database.user} cannot log in to {database.jdbc_url}: {error}. {login_advice(str(error))}") from None
     if not is_writable:
@@ -82,9 +86,44 @@ def login_advice(error: str) -> str:
         return f"Correct {PASSWORD_VARIABLE}, or the user in {URL_VARIABLE}."
     if "pg_hba.conf" in error:
         return "Allow password logins from all workers and Connect hosts in the server's pg_hba.conf, and reload the server."
+    if "does not support SSL" in error or "SSL is not in use" in error:
+        return f"Turn on TLS in the server's postgresql.conf, or correct the options of {URL_VARIABLE}."
+    if "SSL" in error or "hostnameverifier" in error:
+        return (
+            f"Use a host name of the server's certificate in {URL_VARIABLE}. Add sslrootcert=system for a CA in Java's trust store, or "
+            "sslrootcert=PATH with a CA file that all accounts can read on all workers and Connect hosts."
+        )
     if "does not exist" in error:
         return f"Create the database and its user as in docs/data.md, or correct {URL_VARIABLE}."
     return f"Check {URL_VARIABLE} and {PASSWORD_VARIABLE}, and that the server is running and reachable (listen_addresses, firewall)."
+
+
+def add_constraints(spark: Installation, database: Database, password: str) -> None:
+    """Add the missing unique constraints to the schema's existing tables. Raises CatalogError, and adds none, if duplicates exist."""
+    try:
+        with connect(spark, database, password) as connection:
+            relations = _query_column(connection, constraints.RELATIONS_QUERY)
+            missing = constraints.find_missing(relations)
+            duplicates = []
+            for constraint in missing:
+                duplicates += _query_column(connection, constraints.duplicates_query(constraint))
+            if duplicates:
+                raise CatalogError(constraints.describe_duplicates(duplicates, relations))
+            for constraint in missing:
+                connection.createStatement().execute(constraints.create_statement(constraint))
+    except jvm.JvmError as error:
+        raise CatalogError(
+            f"Cannot add the unique constraints to {database.jdbc_url}: {error}. "
+            f"Check that the user {database.user} owns the database's tables, and run site.yml again."
+        ) from None
+
+
+def _query_column(connection: Any, query: str) -> list[str]:
+    rows = connection.createStatement().executeQuery(query)
+    values = []
+    while rows.next():
+        values.append(rows.getString(1))
+    return values
 
 
 def prepare(spark: Installation, warehouse: str) -> Contents:

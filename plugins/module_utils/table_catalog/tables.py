@@ -99,6 +99,8 @@ def _register(storage: Storage, table: str, path: str) -> list[str]:
         lines.insert(0, f"-- The format of {table} is unknown. Replace {_UNKNOWN_FORMAT}.")
     elif layout.format in _TEXT_FORMATS:
         lines.insert(0, f"-- Add the columns and the options with which {table} was created.")
+    elif layout.is_partitioned:
+        lines.insert(0, f"-- Add the columns and PARTITIONED BY of {table}. Otherwise the partition value '007' becomes the number 7.")
     return lines
 
 

@@ -52,6 +52,7 @@ spark_extra_versions: [] # Additional Spark versions on the workers (sparkd only
 spark_shuffle_service: true
 spark_history_dir: "" # Event log directory, used if the group spark_history has hosts.
 spark_warehouse_dir: "" # Location of the tables that applications save (spark.sql.warehouse.dir).
+spark_share_tables: false # Whether every account can read the files that jobs and Connect servers create in a mounted spark_warehouse_dir.
 # PostgreSQL database for the catalog of tables that all jobs and Connect servers share, as postgresql://USER@HOST[:PORT][,HOST]/DATABASE.
 spark_catalog_url: ""
 spark_catalog_password: "" # Password of the user in spark_catalog_url. Every job can read it.

@@ -233,6 +233,12 @@ argument_specs:
           on all workers and Connect hosts. If empty, each driver uses spark-warehouse in its working directory, which executors on other
           hosts do not share.
         default: ""
+      spark_share_tables:
+        description: >-
+          Whether every account can read the files that jobs and Connect servers create in a mounted spark_warehouse_dir. With separate
+          users, tables are otherwise private. Only a table's owner can change its files, and output elsewhere stays private.
+        type: bool
+        default: false
       spark_catalog_url:
         description: >-
           PostgreSQL database for the catalog of tables that all jobs and Connect servers share, as

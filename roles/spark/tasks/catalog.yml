@@ -13,6 +13,9 @@
   register: __spark_catalog
   any_errors_fatal: true
 
+- name: Constrain the new parts of the schema
+  ansible.builtin.import_tasks: catalog_constraints.yml
+
 - name: Print the statements that register the warehouse's tables
   ansible.builtin.debug:
     msg: "{{ __spark_catalog.statements | join('\n') }}"

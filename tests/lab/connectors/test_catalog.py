@@ -1,33 +1,22 @@
 """The catalog's setup and Delta Lake's Connect plugin on loopback, with a mounted warehouse and the jars that the role installs."""
 
-import getpass
-import secrets
-import shutil
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from connect_servers import Processes, render
-from data_servers import postgresql
 from polling import until
-from s3_jobs import client_environment, install, local_submit
+from s3_jobs import install
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings, steps
 from sparkd.config import files
 from sparkd.up import free_ports
 
-from .data_services import QUICK
+from .catalog_sparks import PASSWORD, Spark, catalog_server
 
 pytestmark = pytest.mark.usefixtures("orphans")
-#: The password has characters that are special in a properties file, a URL or a shell.
-PASSWORD = secrets.token_hex(8) + ' #=:@/\\$&"é'
-SESSION = """
-import pathlib, time
-from pyspark.sql import SparkSession
-spark = SparkSession.builder.config("spark.databricks.delta.snapshotPartitions", 1).config("spark.sql.shuffle.partitions", 1).getOrCreate()
-"""
 DATABASES = [
     "CREATE DATABASE first_jobs",
     "CREATE DATABASE hand_written",
@@ -36,34 +25,10 @@ DATABASES = [
 ]
 
 
-class Spark:
-    """One Spark version, whose spark-defaults.conf has the catalog."""
-
-    def __init__(self, root, version, variables):
-        root.mkdir()
-        self.root = root
-        self.warehouse = variables["spark_warehouse_dir"]
-        self.home = install(root, variables | {"spark_version": version, "spark_catalog_password": PASSWORD})
-        self.installation = steps.Installation(getpass.getuser(), str(self.home), str(root / "conf"), shutil.which("java"))
-
-    def prepare(self):
-        return steps.prepare(self.installation, self.warehouse)
-
-    def run(self, program, *options):
-        path = self.root / f"{secrets.token_hex(4)}.py"
-        path.write_text(SESSION + program)
-        command = [*local_submit(self.home), *options, path]
-        done = subprocess.run(command, cwd=self.root, env=client_environment(self.home), capture_output=True, text=True, timeout=600)
-        assert done.returncode == 0, done.stdout[-3000:] + done.stderr[-3000:]
-        return done
-
-
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
     """The address of PostgreSQL."""
-    log = tmp_path_factory.mktemp("postgresql") / "log"
-    with pytest.MonkeyPatch.context() as patch, postgresql(log, "127.0.0.1", PASSWORD, DATABASES) as address:
-        patch.setenv("JAVA_TOOL_OPTIONS", QUICK, prepend=" ")
+    with catalog_server(tmp_path_factory, DATABASES) as address:
         yield address
 
 
@@ -111,6 +76,7 @@ rows.write.saveAsTable("plain")
 
     statements = spark.prepare().statements
     assert [line for line in statements if "known" in line] == []
+    statements = [line for line in statements if not line.startswith("--")]
     register = f"for statement in {statements!r}:\n    spark.sql(statement)"
     program = """
 spark.range(10).selectExpr("id", "2L AS day").write.mode("append").saveAsTable("plain")

@@ -383,7 +383,7 @@ import shutil
 spark.sql("CREATE DATABASE {database} LOCATION 'file:{tmp_path}/warehouse'")
 spark.sql("USE {database}")
 formats = {{"visits": "parquet", "payments": "delta", "lake.{database}.orders": "iceberg"}}
-rows = spark.range(10).selectExpr("id", "id % 2 AS day")
+rows = spark.range(10).selectExpr("id", "concat('00', id % 2) AS day")
 for table, kind in formats.items():
     rows.write.format(kind).partitionBy("day").saveAsTable(table)
 shutil.copytree("warehouse", "restored")
@@ -398,6 +398,8 @@ newest = max(status.getPath().getName() for status in store.globStatus(metadata)
 for statement in {statements!r}:
     spark.sql(statement.replace("NEWEST.metadata.json", newest))
 recovered = [spark.table(table).count() for table in formats]
+for table in formats:
+    assert sorted(spark.table(table).collect()) == sorted(rows.collect()), table
 for table, kind in formats.items():
     rows.where("id < 4").write.format(kind).partitionBy("day").mode("overwrite").saveAsTable(table)
 print(*recovered, *[spark.table(table).count() for table in formats])

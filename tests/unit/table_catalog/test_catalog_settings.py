@@ -4,7 +4,7 @@ import pytest
 from inventories import LAB, LINES, inventory, one
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model, rules
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model, rules, table_catalog
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings
 from sparkd.config.portability import portable
 
@@ -17,17 +17,44 @@ HAND_WRITTEN = {settings.IMPLEMENTATION_KEY: "hive", settings.URL_KEY: "jdbc:pos
 @pytest.mark.parametrize(
     ("url", "jdbc_url", "user"),
     [
-        ("postgresql://db/metastore", "db/metastore", "spark"),
-        ("postgres://hive@db.example.com:5433/metastore", "db.example.com:5433/metastore", "hive"),
-        ("postgresql://hive%40tenant@[2001:db8::1]:5432/metastore", "[2001:db8::1]:5432/metastore", "hive@tenant"),
-        ("jdbc:postgresql://db:5432/metastore?user=hive@tenant&sslmode=require", "db:5432/metastore?sslmode=require", "hive@tenant"),
-        ("postgresql://db/metastore?sslrootcert=/etc/ca.pem", "db/metastore?sslrootcert=/etc/ca.pem", "spark"),
-        ("postgresql://db1:5432,db2:5433/metastore", "db1:5432,db2:5433/metastore?targetServerType=primary", "spark"),
-        ("postgresql://db1,db2/metastore?targetServerType=any", "db1,db2/metastore?targetServerType=any", "spark"),
+        ("postgresql://db/metastore", "db/metastore?DEFAULTS", "spark"),
+        ("postgres://hive@db.example.com:5433/metastore", "db.example.com:5433/metastore?DEFAULTS", "hive"),
+        ("postgresql://hive%40tenant@[2001:db8::1]:5432/metastore", "[2001:db8::1]:5432/metastore?DEFAULTS", "hive@tenant"),
+        (
+            "jdbc:postgresql://db:5432/metastore?user=hive@tenant&sslmode=require",
+            "db:5432/metastore?DEFAULTS&sslmode=require",
+            "hive@tenant",
+        ),
+        ("postgresql://db/metastore?sslrootcert=/etc/ca.pem", "db/metastore?DEFAULTS&sslrootcert=/etc/ca.pem", "spark"),
+        ("postgresql://db1:5432,db2:5433/metastore", "db1:5432,db2:5433/metastore?DEFAULTS&targetServerType=primary", "spark"),
+        ("postgresql://db1,db2/metastore?targetServerType=any", "db1,db2/metastore?DEFAULTS&targetServerType=any", "spark"),
     ],
 )
 def test_the_formats_of_psql_and_jdbc_are_accepted(url, jdbc_url, user):
-    assert settings.parse_url(url) == settings.Database(f"jdbc:postgresql://{jdbc_url}", user)
+    expected = jdbc_url.replace("DEFAULTS", "socketTimeout=60&tcpKeepAlive=true")
+    assert settings.parse_url(url) == settings.Database(f"jdbc:postgresql://{expected}", user)
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ("socketTimeout=0", "socketTimeout=0&tcpKeepAlive=true"),
+        ("ssl", "ssl="),
+        ("channel_binding=require", "channelBinding=require"),
+        ("sslrootcert=system", "sslmode=verify-full&sslfactory=org.postgresql.ssl.DefaultJavaSSLFactory"),
+        ("sslrootcert=system&sslmode=verify-ca", "sslmode=verify-ca&sslfactory=org.postgresql.ssl.DefaultJavaSSLFactory"),
+    ],
+)
+def test_the_options_reach_the_driver(given, expected):
+    assert settings.parse_url(f"postgresql://db/metastore?{given}").jdbc_url.endswith(expected)
+
+
+@pytest.mark.parametrize(
+    ("warehouse", "is_shared", "expected"), [("/mnt/tables", True, "/mnt/tables"), ("/mnt/tables", False, None), ("s3a://b/t", True, None)]
+)
+def test_only_a_mounted_warehouse_is_shared_and_only_on_request(warehouse, is_shared, expected):
+    properties = settings.sharing_properties({"spark_warehouse_dir": warehouse, "spark_share_tables": is_shared})
+    assert properties.get(settings.SHARED_WAREHOUSE_KEY) == expected
 
 
 @pytest.mark.parametrize(
@@ -72,10 +99,37 @@ def test_preflight_names_a_missing_or_conflicting_setting(change, variable, warn
 
 
 @pytest.mark.parametrize(("groups", "warning"), [(LAB, True), (WITH_CONNECT, False)])
-def test_a_warehouse_without_a_catalog_fails_only_with_connect_servers(groups, warning):
+def test_a_warehouse_without_a_catalog_fails_with_connect_servers(groups, warning):
     problem = one(rules.check(inventory(groups, WAREHOUSE)))
     assert (problem.variable, problem.warning) == ("spark_catalog_url", warning)
     assert "replaces all earlier rows" in problem.problem
+
+
+@pytest.mark.parametrize(
+    "delta",
+    [
+        {"spark_connectors": ["delta"]},
+        {"spark_connectors": ["delta-connect"], "spark_version": "4.1.4"},
+        {"spark_connectors": ["io.delta:delta-spark_4.3_2.13:4.5.0"]},
+        {"spark_extra_jars": ["delta-spark_4.3_2.13-4.5.0.jar"]},
+        {"spark_defaults": {"spark.sql.extensions": "io.delta.sql.DeltaSparkSessionExtension"}},
+        {"spark_connectors": ["delta"], "spark_defaults": {"spark.sql.catalog.lake": "org.apache.iceberg.spark.SparkCatalog"}},
+    ],
+)
+def test_delta_lake_with_a_warehouse_needs_a_catalog_or_an_explicit_choice(delta):
+    def problems(variables):
+        return [(problem.variable, problem.warning) for problem in table_catalog.check(inventory(LAB, delta | variables))]
+
+    assert problems(WAREHOUSE) == [("spark_catalog_url", False)]
+    assert problems(WAREHOUSE | {"spark_catalog_url": "none"}) == []
+    assert problems(WAREHOUSE | {"spark_defaults": delta.get("spark_defaults", {}) | HAND_WRITTEN}) == []
+    assert problems(CATALOG) == []
+    assert problems({}) == []
+
+
+def test_a_name_that_only_resembles_delta_lake_keeps_the_warning():
+    variables = {"spark_connectors": ["io.delta:delta-sharing-client_2.13:1.3.0"], "spark_defaults": {"spark.app.name": "delta"}}
+    assert one(list(table_catalog.check(inventory(LAB, WAREHOUSE | variables)))).warning
 
 
 @pytest.mark.parametrize(

@@ -32,6 +32,7 @@ def test_each_table_gets_its_format_and_its_database(tmp_path):
         "CREATE TABLE `default`.`plain` USING parquet LOCATION 'W/plain';",
         "CREATE DATABASE IF NOT EXISTS `shop`;",
         "CREATE TABLE `shop`.`orders` USING delta LOCATION 'W/shop.db/orders';",
+        "-- Add the columns and PARTITIONED BY of `shop`.`visits`. Otherwise the partition value '007' becomes the number 7.",
         "CREATE TABLE `shop`.`visits` USING orc LOCATION 'W/shop.db/visits';",
         "MSCK REPAIR TABLE `shop`.`visits`;",
     ]

@@ -98,7 +98,8 @@ public class Checks implements SparkSessionExtensionsProvider {
             Files.getLastModifiedTime(directory.resolve("."));
         } catch (AccessDeniedException error) {
             throw new IOException("Permission denied: the account " + System.getProperty("user.name") + " cannot read " + directory
-                    + ", the directory of the table " + table.identifier().unquotedString() + ". Its owner must grant access.");
+                    + ", the directory of the table " + table.identifier().unquotedString() + ". Its owner must grant access. "
+                    + "See \"Share tables\" in the manual.");
         } catch (IOException error) {
             // A new table may have no directory yet, and a table can be a single file.
             LOG.debug("Cannot check the access to {}: {}", directory, error.toString());

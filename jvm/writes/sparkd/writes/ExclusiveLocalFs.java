@@ -9,12 +9,12 @@ import java.nio.file.Paths;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.hadoop.conf.Configuration;
-import org.apache.hadoop.fs.AbstractFileSystem;
 import org.apache.hadoop.fs.ChecksumFs;
 import org.apache.hadoop.fs.FileAlreadyExistsException;
 import org.apache.hadoop.fs.Path;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import sparkd.warehouse.SharingRawFs;
 
 /**
  * FileContext's implementation of file: paths, whose rename without OVERWRITE never replaces a file.
@@ -31,15 +31,8 @@ public class ExclusiveLocalFs extends ChecksumFs {
     private final boolean isEnabled;
 
     public ExclusiveLocalFs(URI uri, Configuration conf) throws IOException, URISyntaxException {
-        super(stockRawFs(uri, conf));
+        super(new SharingRawFs(conf));
         isEnabled = Switches.isEnabled(KEY, conf);
-    }
-
-    /** Returns Hadoop's RawLocalFs, which has no public constructor. */
-    private static AbstractFileSystem stockRawFs(URI uri, Configuration conf) throws IOException {
-        Configuration stock = new Configuration(conf);
-        stock.set(IMPLEMENTATION_KEY, STOCK_IMPLEMENTATION);
-        return ((ChecksumFs) AbstractFileSystem.get(uri, stock)).getRawFs();
     }
 
     @Override

@@ -11,6 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import sparkd.warehouse.SharedWarehouse;
 
 /** The files of a write's committed tasks. A file TASK/NAME in the staging directory is published as NAME in the output. */
 final class StagedFiles {
@@ -109,6 +110,7 @@ final class StagedFiles {
     private static void createIfMissing(Path directory) throws IOException {
         try {
             Files.createDirectory(directory);
+            SharedWarehouse.share(directory.toFile());
         } catch (FileAlreadyExistsException error) {
             if (!Files.isDirectory(directory)) {
                 throw error;

@@ -339,6 +339,7 @@ def application_defaults(variables: Variables, event_logs_reachable: bool, machi
         }
     properties |= warehouse_properties(variables)
     properties |= catalog_settings.properties(variables)
+    properties |= catalog_settings.sharing_properties(variables)
     properties |= job_defaults.properties(variables)
     if variables["spark_tmp_dir"]:
         option = f"-Djava.io.tmpdir={variables['spark_tmp_dir']}"

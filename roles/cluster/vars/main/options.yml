@@ -144,6 +144,7 @@ cluster_option:
   spark_s3_locations: "{{ spark_s3_locations | spark_ha.standalone.typed('list', 'spark_s3_locations') }}"
   spark_separate_users: "{{ spark_separate_users | spark_ha.standalone.typed('bool', 'spark_separate_users') }}"
   spark_session_timeout_ms: "{{ spark_session_timeout_ms | spark_ha.standalone.typed('int', 'spark_session_timeout_ms') }}"
+  spark_share_tables: "{{ spark_share_tables | spark_ha.standalone.typed('bool', 'spark_share_tables') }}"
   spark_shared_secret_enabled: "{{ spark_shared_secret_enabled | spark_ha.standalone.typed('bool', 'spark_shared_secret_enabled') }}"
   spark_short_lease_ms: "{{ spark_short_lease_ms | spark_ha.standalone.typed('int', 'spark_short_lease_ms') }}"
   spark_shuffle_port: "{{ spark_shuffle_port | spark_ha.standalone.typed('int', 'spark_shuffle_port') }}"

@@ -20,5 +20,7 @@ def scenario():
 
 @pytest.fixture(scope="package", autouse=True)
 def servers(lab, tmp_path_factory):
-    with deploy_with_recipes(lab, tmp_path_factory.mktemp("servers"), ["S3", "Iceberg", "Delta Lake", "PostgreSQL and Kafka"]) as servers:
+    headings = ["S3", "Iceberg", "Delta Lake", "PostgreSQL and Kafka"]
+    # The tests use Delta Lake's tables only by their paths.
+    with deploy_with_recipes(lab, tmp_path_factory.mktemp("servers"), headings, {"spark_catalog_url": "none"}) as servers:
         yield servers
