@@ -22,6 +22,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settin
 from sparkd.config import files
 from sparkd.config.portability import portable
 from sparkd.config.precedence import PORTABLE_FILE
+from sparkd.processes.launching import launch
 from sparkd.shared import writes_jar
 from sparkd.up import free_ports
 
@@ -65,6 +66,7 @@ class Host:
         links = self.spark.home.rename(self.root / "links")
         subprocess.run(["sh", "-c", 'cp -rlLT "$0" "$1" || cp -rLT --remove-destination "$0" "$1"', links, self.spark.home], check=True)
         self.jar = shutil.copy(writes_jar.PATH, self.root)
+        self.python_site = shutil.copytree(launch.PYTHON_SITE, self.root / "site")
         for directory in (self.warehouse, self.elsewhere, self.spark.root):
             directory.mkdir(exist_ok=True)
             directory.chmod(0o3777)
@@ -80,7 +82,8 @@ class Host:
         ids = [f"--reuid={ACCOUNTS[name]}", f"--regid={ACCOUNTS[name]}", "--clear-groups"]
         variables = [f"{writes_jar.VARIABLE}={self.jar}", f"PYSPARK_PYTHON={self.python}", f"TMPDIR={home}", f"HOME={home}"]
         variables.append(f"SPARK_SUBMIT_OPTS=-Djava.io.tmpdir={home} -Dhive.exec.scratchdir={home}/hive")
-        return ["unshare", "--mount", "sh", "-c", script, "sh", "setpriv", *ids, "env", *variables]
+        with_site = ["sh", "-c", 'PYTHONPATH="$0:$PYTHONPATH" exec "$@"', self.python_site]
+        return ["unshare", "--mount", "sh", "-c", script, "sh", "setpriv", *ids, "env", *variables, *with_site]
 
     def run_job(self, directory):
         """Run JOB as root on a cluster, whose executor is a separate process."""
@@ -116,6 +119,14 @@ def count_rows(client, tables):
     return {table: client.evaluate(f"len(spark.table({table!r}).collect())") for table in tables}
 
 
+def expect_errors_for_a_private_table(host, client):
+    """Stock Spark reads the partitions below a private directory as empty."""
+    (host.warehouse / "orders").chmod(0o700)
+    for query in ("SELECT count(*) FROM orders", "SELECT (SELECT count(*) FROM orders)"):
+        assert "Permission denied: the account" in str(client.evaluate(f"spark.sql({query!r}).first()[0]"))
+    (host.warehouse / "orders").chmod(0o755)
+
+
 def paths_with_modes(directory, modes):
     return [path for path in directory.rglob("*") if path.stat().st_mode & 0o777 in modes]
 
@@ -133,9 +144,11 @@ def test_accounts_read_each_others_tables_but_no_other_output(other_users, tmp_p
             assert ada.evaluate("spark.sql('INSERT INTO orders VALUES (1, 1)').count()").startswith("error:")
             assert ada.evaluate(f"spark.read.parquet('{host.elsewhere}/files').count()").startswith("error:")
             assert ada.evaluate("spark.range(10).write.saveAsTable('of_ada')") is None
+            expect_errors_for_a_private_table(host, ada)
             if version.startswith("3."):
                 return  # Spark 3.5 has no Connect server.
             with host.notebook(tmp_path) as notebook:
                 assert count_rows(notebook, [*TABLES, "of_ada"]) == TABLES | {"of_ada": 10}
+                expect_errors_for_a_private_table(host, notebook)
                 assert notebook.evaluate("spark.range(20).write.saveAsTable('of_notebook')") is None
             assert count_rows(ada, ["of_notebook"]) == {"of_notebook": 20}
