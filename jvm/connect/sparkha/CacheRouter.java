@@ -59,7 +59,12 @@ final class CacheRouter implements MethodHandler {
         SessionCache callersCache = SessionCache.of(callingSession(arguments));
         if (invalidatesAllSessions(method.getName(), arguments)) {
             for (SessionCache cache : SessionCache.all()) {
-                if (cache != callersCache && !cache.manager().isEmpty()) {
+                if (cache == callersCache) {
+                    continue;
+                }
+                // A session keeps the list of files of each table that it has read, also without cache().
+                cache.owner().sessionState().catalog().invalidateAllCachedTables();
+                if (!cache.manager().isEmpty()) {
                     invalidate(cache, method, arguments);
                 }
             }

@@ -21,6 +21,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.si
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import writes_jar
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import MARKER, configured
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import REDACTION_KEY
+from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 
 #: Spark expands this reference in its TLS settings, so the bundle works in any directory. env.sh sets the variable.
 BUNDLE = "${env:SPARK_CONF_DIR}"
@@ -53,6 +54,7 @@ def properties(
         **variables["cluster_leaving_properties"],
         **spark_config.fetch_timeouts(variables, explicit),
         **spark_config.warehouse_properties(variables),
+        **catalog_settings.sharing_properties(variables),
         **python_packages.udf_properties(packages),
     }
     if environment:

@@ -126,7 +126,7 @@ def _check_conditional_writes(values: Mapping[str, Any], versions: Sequence[str]
         "on S3. Jobs fail when they commit either there."
     )
     fix = f"use Spark 4.1.4 or 3.5.10 instead. {connectors.CONDITIONAL_WRITES_OPT_OUT}"
-    is_error = versions[0] in unsafe and "delta" in connectors.selected(values)
+    is_error = versions[0] in unsafe and connectors.has_delta(values)
     yield Problem(hosts, VARIABLE, "s3", problem, fix, warning=not is_error)
 
 

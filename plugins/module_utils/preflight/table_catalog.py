@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect.settings import GROUP
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_config import WAREHOUSE_KEY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
@@ -29,10 +30,6 @@ _HIVE_SERVER_KEY = re.compile(r"ConnectionURL$|hive\.metastore\.(uris|client\.fa
 _CATALOG_PLUGIN_KEY = re.compile(r"spark\.sql\.catalog\.[^.]+")
 #: Delta Lake's tables are in the session catalog, so another catalog, such as Iceberg's, does not keep their names.
 _SESSION_PLUGIN_KEY = re.compile(r"spark\.sql\.catalog\.spark_catalog")
-#: Matches the name or the Maven coordinates of a connector that installs Delta Lake.
-_DELTA_CONNECTOR = re.compile(r"(?i)\bdelta(?:-connect|-spark_|-core_|\s*')")
-#: Matches a jar, a package or a class of Delta Lake.
-_DELTA_CODE = re.compile(r"delta-(?:spark|core)_|DeltaSparkSessionExtension|DeltaCatalog")
 #: These plugins store no names of the warehouse's tables.
 _DELEGATING_PLUGINS = ("DeltaCatalog", "HoodieCatalog", "JDBCTableCatalog")
 
@@ -93,7 +90,7 @@ def _check_temporary_catalog(inventory: Inventory, hosts: tuple[str, ...]) -> It
         "a missing Delta Lake table, such as an incremental dbt model, replaces all earlier rows of that table and reports success."
     )
     fix = f"set {URL_VARIABLE} as in {MANUAL}. If programs use tables only by their paths, set {URL_VARIABLE}: {NO_CATALOG}."
-    is_error = bool(servers) or any(_has_delta(inventory, host) for host in affected)
+    is_error = bool(servers) or any(connectors.has_delta(inventory.values[host]) for host in affected)
     yield Problem(affected, URL_VARIABLE, "not set", problem, fix, warning=not is_error)
 
 
@@ -109,15 +106,9 @@ def _has_warehouse(inventory: Inventory, host: str) -> bool:
     return bool(inventory.get(host, "spark_warehouse_dir")) or WAREHOUSE_KEY in _properties(inventory, host)
 
 
-def _has_delta(inventory: Inventory, host: str) -> bool:
-    connectors = str(inventory.get(host, "spark_connectors"))
-    jars_and_properties = str([inventory.get(host, "spark_extra_jars"), _properties(inventory, host)])
-    return bool(_DELTA_CONNECTOR.search(connectors) or _DELTA_CODE.search(jars_and_properties))
-
-
 def _has_lasting_catalog(inventory: Inventory, host: str) -> bool:
     properties = _properties(inventory, host)
-    plugin_key = _SESSION_PLUGIN_KEY if _has_delta(inventory, host) else _CATALOG_PLUGIN_KEY
+    plugin_key = _SESSION_PLUGIN_KEY if connectors.has_delta(inventory.values[host]) else _CATALOG_PLUGIN_KEY
     if any(plugin_key.fullmatch(key) and not name.endswith(_DELEGATING_PLUGINS) for key, name in properties.items()):
         return True
     if properties.get(settings.IMPLEMENTATION_KEY) != "hive":

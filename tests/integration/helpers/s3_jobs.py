@@ -13,6 +13,7 @@ from data_servers import NO_METADATA, ROOT, relay, spark_home
 from inventories import SMALL_CLUSTER
 from local_path_jobs import OPTIONS
 
+from sparkd.processes.launching import launch
 from sparkd.shared import writes_jar
 
 PLAY = """
@@ -75,7 +76,7 @@ def kill_and_repeat_append(home, s3, table):
 
 def append_twice(home, s3, table, applications, options=()):
     """Run the overlapping writes of appends_job.py in one application or in two, with a Spark from `install`. Both must succeed."""
-    environ = client_environment(home)
+    environ = client_environment(home) | {"PYTHONPATH": launch.PYTHON_SITE}
     with relay(s3) as endpoint, tempfile.TemporaryDirectory() as signals, ThreadPoolExecutor() as threads:
         command = local_submit(home, "local[2]" if applications == 1 else "local[1]")  # Each write has one core.
         command += [

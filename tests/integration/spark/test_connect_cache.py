@@ -181,6 +181,13 @@ def test_another_sessions_refresh_invalidates_the_cache(team: Team, kind: str) -
     assert (count(team.ada, table.rows), count(team.bob, table.rows)) == (200, 200)
 
 
+def test_a_session_without_a_cache_reads_another_sessions_append(team: Team) -> None:
+    table = team.create("parquet table")
+    assert count(team.ada, table.rows) == 100
+    run(team.bob, table.write(100))
+    assert count(team.ada, table.rows) == 200
+
+
 def test_another_sessions_refresh_of_a_view_invalidates_the_cache_of_a_partitioned_table(team: Team) -> None:
     path = team.directory / "tables/days"
     run(team.ada, f"spark.range(100).selectExpr('id', '1 AS day').write.partitionBy('day').saveAsTable('days', path='{path}')")

@@ -31,13 +31,14 @@ from .catalog_sparks import SESSION, Spark, catalog_server
 pytestmark = pytest.mark.usefixtures("orphans")
 ACCOUNTS = {"ada": 61001, "spark-connect": 61002}
 #: The tables that JOB writes, with their numbers of rows.
-TABLES = {"orders": 200, "shop.visits": 100, "shop.notes": 100, "shop.payments": 100}
+TABLES = {"orders": 200, "shop.visits": 100, "shop.notes": 100, "shop.payments": 100, "events": 100}
 JOB = """
 import sys
 rows = spark.range(0, 100, 1, 1).selectExpr("id", "id % 2 AS day")
 spark.sql("CREATE TABLE orders (id BIGINT, day BIGINT) USING parquet PARTITIONED BY (day)")
 rows.write.insertInto("orders")
 rows.selectExpr("id", "7").write.insertInto("orders")
+rows.selectExpr("*", "1 AS hour").write.partitionBy("day", "hour").saveAsTable("events")
 spark.sql("CREATE DATABASE shop")
 rows.write.partitionBy("day").saveAsTable("shop.visits")
 rows.write.option("partitionOverwriteMode", "dynamic").insertInto("shop.visits", overwrite=True)
@@ -125,6 +126,11 @@ def expect_errors_for_a_private_table(host, client):
     for query in ("SELECT count(*) FROM orders", "SELECT (SELECT count(*) FROM orders)"):
         assert "Permission denied: the account" in str(client.evaluate(f"spark.sql({query!r}).first()[0]"))
     (host.warehouse / "orders").chmod(0o755)
+
+    (host.warehouse / "events/day=1").chmod(0o700)
+    client.evaluate("spark.catalog.refreshTable('events')")
+    assert "this account cannot enter" in str(client.evaluate("spark.table('events').count()"))
+    (host.warehouse / "events/day=1").chmod(0o755)
 
 
 def paths_with_modes(directory, modes):

@@ -100,10 +100,9 @@ def local_ids(directory):
 @pytest.mark.parametrize("applications", [1, 2])
 def test_overlapping_appends_on_s3_keep_all_rows(spark, applications):
     path = f"lake/data/{secrets.token_hex(4)}"
-    # With this common setting, Spark 3.5 selects Hadoop's committer by its class name.
-    append_twice(
-        spark.home, spark.s3, f"s3a://{path}", applications, ["--conf=spark.hadoop.fs.s3a.bucket.lake.committer.magic.enabled=true"]
-    )
+    # With these common settings, Spark 3.5 selects Hadoop's committer and Hadoop's file system by their class names.
+    settings = ["fs.s3a.bucket.lake.committer.magic.enabled=true", "fs.s3a.impl=org.apache.hadoop.fs.s3a.S3AFileSystem"]
+    append_twice(spark.home, spark.s3, f"s3a://{path}", applications, [f"--conf=spark.hadoop.{setting}" for setting in settings])
     assert spark.s3.column(path) == APPENDED
     assert [name for name in spark.s3.objects(path) if "__magic" in name] == []
 

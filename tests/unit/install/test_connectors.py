@@ -156,6 +156,7 @@ def test_preflight_accepts_delta_lake_on_s3_with_conditional_writes_or_after_the
         (S3, "optional"),
         (S3_AND_DELTA, "required"),
         ({"spark_connectors": ["s3", "delta-connect"]}, "required"),
+        ({"spark_connectors": ["s3", "io.delta:delta-spark_2.13:4.0.0"]}, "required"),
         (S3_AND_DELTA | TURNED_OFF, "unused"),
     ],
 )

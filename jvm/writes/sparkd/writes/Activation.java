@@ -43,12 +43,16 @@ public class Activation extends FilterFileSystem {
 
     /** Uses class names, so that a JVM loads S3's classes only when it opens an S3 URL. */
     private static void activateS3(Configuration site) {
-        if ("org.apache.hadoop.fs.s3a.S3AFileSystem".equals(site.get("fs.s3a.impl"))) {
+        if (StockS3.FILE_SYSTEM.equals(site.get(StockS3.KEY))) {
             activate("s3-file-system", "sparkd.s3.ExclusiveS3FileSystem");
         }
         if ("org.apache.hadoop.fs.s3a.S3A".equals(site.get("fs.AbstractFileSystem.s3a.impl"))) {
             activate("s3-file-context", "sparkd.s3.ExclusiveS3A");
         }
+    }
+
+    static boolean hasReplacedS3() {
+        return System.getProperty("sparkd.writes.s3-file-system") != null;
     }
 
     private static void activate(String name, Class<?> implementation) {

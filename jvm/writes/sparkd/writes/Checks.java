@@ -6,6 +6,8 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.Paths;
+import org.apache.spark.SparkContext;
+import org.apache.spark.SparkContext$;
 import org.apache.spark.sql.SaveMode;
 import org.apache.spark.sql.SparkSession;
 import org.apache.spark.sql.SparkSessionExtensions;
@@ -13,6 +15,7 @@ import org.apache.spark.sql.SparkSessionExtensionsProvider;
 import org.apache.spark.sql.catalyst.catalog.CatalogTable;
 import org.apache.spark.sql.catalyst.catalog.HiveTableRelation;
 import org.apache.spark.sql.catalyst.catalog.SessionCatalog;
+import org.apache.spark.sql.catalyst.plans.logical.Command;
 import org.apache.spark.sql.catalyst.plans.logical.LogicalPlan;
 import org.apache.spark.sql.catalyst.streaming.WriteToStream;
 import org.apache.spark.sql.execution.command.CreateDataSourceTableAsSelectCommand;
@@ -20,6 +23,7 @@ import org.apache.spark.sql.execution.datasources.InsertIntoHadoopFsRelationComm
 import org.apache.spark.sql.execution.datasources.LogicalRelation;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import scala.Option;
 import scala.runtime.BoxedUnit;
 
 /**
@@ -33,6 +37,10 @@ public class Checks implements SparkSessionExtensionsProvider {
 
     @Override
     public BoxedUnit apply(SparkSessionExtensions extensions) {
+        Option<SparkContext> context = SparkContext$.MODULE$.getActive();
+        if (context.isDefined()) {
+            StockS3.replace(context.get().hadoopConfiguration());
+        }
         extensions.injectCheckRule(session -> plan -> {
             plan.foreach(node -> {
                 try {
@@ -58,6 +66,9 @@ public class Checks implements SparkSessionExtensionsProvider {
             requireAccess(((LogicalRelation) node).catalogTable().get());
         } else if (node instanceof HiveTableRelation) {
             requireAccess(((HiveTableRelation) node).tableMeta());
+        }
+        if (node instanceof Command || node instanceof WriteToStream) {
+            StockS3.warnIfSelected(session.sparkContext().hadoopConfiguration());
         }
         UncheckedAppends.warnIfRepeated(session, node, Attempt.CURRENT);
     }

@@ -29,6 +29,8 @@ _BUILT_FOR = {
     "Spark": r"(?:spark-(?:[\w-]+-kafka-0-10|hadoop-cloud|avro|protobuf)_2\.1\d[-:]|iceberg-spark-runtime-|delta-spark_)([3-9]\.\d+)",
 }
 CONDITIONAL_WRITES_OPT_OUT = f"If only one driver writes at a time, you can set {CONDITIONAL_WRITES}: false in spark_defaults."
+#: Matches a jar, a package or a class of Delta Lake.
+_DELTA_CODE = re.compile(r"delta-(?:spark|core)_|DeltaSparkSessionExtension|DeltaCatalog")
 _S3A = "org.apache.hadoop.fs.s3a."
 
 
@@ -111,6 +113,14 @@ def s3_locations(variables: Variables) -> dict[str, bool]:
     return dict.fromkeys(given, False) | {url: True for url in own if url.startswith("s3a://")}
 
 
+def has_delta(variables: Variables) -> bool:
+    """Return whether a connector, an extra jar or a property gives jobs or Connect servers Delta Lake. The values may be invalid."""
+    given = variables.get("spark_connectors")
+    names = {str(entry).strip().lower() for entry in given} if isinstance(given, list | tuple) else set()
+    sources = [variables.get(name) for name in ("spark_connectors", "spark_extra_jars", "spark_defaults", "spark_connect_properties")]
+    return bool(names & {"delta", "delta-connect"} or _DELTA_CODE.search(str(sources)))
+
+
 def uses_conditional_writes(variables: Variables) -> bool:
     """Return whether spark_defaults leaves conditional writes on."""
     defaults = written(as_dict(variables.get("spark_defaults")) or {})
@@ -121,7 +131,7 @@ def s3_conditional_writes(variables: Variables) -> str:
     """Return the option of host_verify that says whether the S3 server must support conditional writes."""
     if not uses_conditional_writes(variables):
         return "unused"
-    return "required" if "delta" in selected(variables) else "optional"
+    return "required" if has_delta(variables) else "optional"
 
 
 def s3_properties(variables: Variables, with_keys: bool = True) -> dict[str, Any]:
