@@ -23,4 +23,4 @@ spark = SparkSession.builder.getOrCreate()
 for first in (0, 50_000):
     numbers = spark.sparkContext.range(first, first + 50_000, numSlices=4).map(lambda number: (slowly(number), scheduled))
     rows = spark.createDataFrame(numbers, "value long, scheduled long")
-    rows.write.json(str(directory / "rows"), mode="append", partitionBy="scheduled")
+    rows.write.mode("append").partitionBy("scheduled").json(str(directory / "rows"))
