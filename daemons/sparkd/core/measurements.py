@@ -28,7 +28,9 @@ def total(usages: Iterable[Usage | None]) -> Usage | None:
 
 def of_driver(workers: Mapping[str, Worker], driver: Driver) -> Usage | None:
     """Return the usage of a driver's current or last attempt."""
-    return driver.usage or _sample(workers, driver.worker_id, driver.ref)
+    if driver.usage or not driver.worker_id:
+        return driver.usage
+    return _sample(workers, driver.worker_id, driver.ref)
 
 
 def notices(workers: Mapping[str, Worker], driver: Driver) -> Notices:

@@ -100,6 +100,11 @@ def test_the_timeout_is_omitted_if_it_could_lose_blocks(setting):
     assert client_session(inherit(setting | {CACHED_TIMEOUT: "300s"}, defaults).values)[CACHED_TIMEOUT] == "300s"
 
 
+def test_a_bundle_shares_new_tables_as_the_hosts_do():
+    variables = host_variables(spark_warehouse_dir="/mnt/warehouse", spark_share_tables=True)
+    assert bundle_settings.properties(variables, "", True)["spark.ha.sharedWarehouse"] == "/mnt/warehouse"
+
+
 @pytest.mark.parametrize(
     "settings",
     [
