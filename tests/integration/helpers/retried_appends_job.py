@@ -75,6 +75,11 @@ def with_timestamp(table):
 
 
 @program
+def start_log(table):
+    append(table, spark.range(1).withColumn("started", functions.current_timestamp()))
+
+
+@program
 def only_missing_rows(table):
     append(table, thousand if is_first else missing_rows(table))
 

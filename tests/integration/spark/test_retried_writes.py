@@ -20,6 +20,7 @@ APPENDED_ROWS = {
     "crash_in_commit": 1000,
     "missing_rows_after_crash_in_commit": 1000,
     "with_timestamp": 1000,
+    "start_log": 2,
     "only_missing_rows": 1000,
     "anti_join": 1000,
     "two_appends": 1000,

@@ -77,6 +77,10 @@ final class RepeatedAppends {
         if (rows.count(reader) == 0) {
             return null;
         }
+        if (rows.count(reader) == 1 && sources.isEmpty()) {
+            // Such a row is usually a log entry, whose timestamp is its content.
+            rows.includeLoadTimes();
+        }
         List<Rows> related = new ArrayList<>();
         Set<String> risks = new LinkedHashSet<>();
         for (EarlierAppend earlier : candidates) {

@@ -25,6 +25,11 @@ final class Rows {
         this.committedMs = committedMs;
     }
 
+    /** Makes every later comparison include all timestamps. */
+    synchronized void includeLoadTimes() {
+        loadTimes = new HashSet<>();
+    }
+
     /** Returns the columns in which both writes have stored their own time, as current_timestamp() does. A comparison ignores them. */
     Set<Integer> commonLoadTimes(Rows other, RowReader reader) {
         Set<Integer> columns = new HashSet<>(loadTimes(reader));
