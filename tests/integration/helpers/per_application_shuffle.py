@@ -16,7 +16,7 @@ from sparkd.rpc.spark.auth_settings import cipher_properties
 from sparkd.settings import SparkAuth
 
 SOURCE = Path(__file__).resolve().parents[3] / "jvm/shuffle/PerAppShuffle.java"
-UNIT = SOURCE.parents[3] / "templates/systemd/spark-shuffle.service.j2"
+UNIT = SOURCE.parents[2] / "templates/systemd/spark-shuffle.service.j2"
 
 
 @contextlib.contextmanager
