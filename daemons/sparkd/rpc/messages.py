@@ -23,8 +23,9 @@ from ..core.values import ApplicationDescription, DriverDescription, Epoch, Json
 class Register:
     """Registers a worker and its processes. The worker sends it in response to each Leading message.
 
-    `seen` is the highest epoch (leader sequence number) that the worker has accepted. `processes` lists the running processes, and all
-    process starts and exits that no master has acknowledged yet, oldest first. `applications` have scratch directories on the worker.
+    `seen` is the highest epoch (leader sequence number) that the worker has accepted, which is that message's epoch. `processes` lists the
+    running processes, and all process starts and exits that no master has acknowledged yet, oldest first. `applications` have scratch
+    directories on the worker.
     """
 
     t: ClassVar[str] = "register"

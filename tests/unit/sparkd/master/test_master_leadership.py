@@ -129,7 +129,10 @@ async def test_after_a_crash_the_next_leader_has_everything(harness: MasterHarne
     first = leader.epoch()
     assert first is not None
     late = worker.report(refs[running.id], "FINISHED", exit_code=0)
-    accepted = await worker.register(1, late, seen=first)
+    # A registration that was meant for the earlier term is outdated, so the leader requests a new one.
+    greeting = await worker.next(msg.Leading, 1)
+    worker.links[1].send(msg.Register(worker.info, first))
+    accepted = await worker.register(1, late, seen=greeting.epoch)
     assert accepted.epoch.number > first.number and accepted.acknowledged == late.seq
     assert states(standby) == {queued.id: "SUBMITTED", done.id: "FINISHED", running.id: "FINISHED"}
 
@@ -233,7 +236,7 @@ async def test_a_fenced_leader_joins_again_and_can_lead_again(harness: MasterHar
     assert leader.status() is STANDBY and leader.cluster() is None
     await worker.next(msg.Standby)
     await alive(leader)
-    second = (await worker.register(0, worker.report(ref, "RUNNING"), seen=first)).epoch
+    second = (await worker.register(0, worker.report(ref, "RUNNING"), seen=leader.epoch())).epoch
     assert first is not None and second.number > first.number
     assert states(leader) == {answer.id: "RUNNING"}
 
@@ -305,6 +308,21 @@ async def test_a_reconnecting_worker_replaces_its_old_connection(harness: Master
     await new.next(msg.LaunchDriver)
     new.links[0].close()
     await until(lambda: str(core.workers["w1"].state) == "UNKNOWN", "UNKNOWN")
+
+
+async def test_a_late_registration_on_an_earlier_connection_ends_no_driver(harness: MasterHarness) -> None:
+    leader = await harness.leading()
+    old = await harness.worker(leader)
+    await old.next(msg.Leading)
+    new = await harness.worker(leader)
+    await new.register()
+    driver = await leader.submit(TRUE)
+    await new.send_report((await new.next(msg.LaunchDriver)).ref, "RUNNING")
+    old.links[0].send(msg.Register(old.info))
+    await until(lambda: leader.figures()["connections"] == 1, "one connection closed")
+    await leader.submit(TRUE)
+    await new.next(msg.LaunchDriver)
+    assert states(leader)[driver.id] == "RUNNING"
 
 
 async def test_messages_before_registration_are_ignored(harness: MasterHarness) -> None:
