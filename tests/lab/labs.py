@@ -241,6 +241,10 @@ def committed_rows(output):
     """Return the JSON rows that a stream has committed to a directory, oldest first."""
     names = set()
     for log in output.glob("_spark_metadata/[0-9]*"):
-        names |= {Path(urlparse(json.loads(line)["path"]).path).name for line in log.read_text().splitlines()[1:]}
+        try:
+            entries = log.read_text().splitlines()[1:]
+        except FileNotFoundError:
+            continue  # Spark has deleted an old batch's log, whose entries are in a newer compact file.
+        names |= {Path(urlparse(json.loads(line)["path"]).path).name for line in entries}
     files = sorted((output / name for name in names), key=os.path.getmtime)
     return [json.loads(line) for path in files for line in path.read_text().splitlines()]
