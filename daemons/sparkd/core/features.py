@@ -19,6 +19,8 @@ JOB_OPTIONS = "job-options"
 DEFAULTS = "defaults"
 DISCONNECT_TIMEOUTS = "disconnect-timeouts"
 SCHEDULES = "schedules"
+#: A worker announces this feature if it reports the standbys that lack it.
+BACKFILLS = "backfills"
 
 # No driver selects a worker by the following features, so they have no row.
 #: The worker can send the files in a driver's working directory. A leader of 0.7.0 requires this announcement.
@@ -68,6 +70,7 @@ FEATURES = (
     Feature(DEFAULTS, "the cluster's defaults", on_masters=True, needs_worker=_needs_host_defaults),
     Feature(DISCONNECT_TIMEOUTS, "--disconnect-timeout", on_masters=True, needs_worker=_has_disconnect_timeout),
     Feature(SCHEDULES, "schedules", on_masters=True, needs_worker=None),
+    Feature(BACKFILLS, "backfills, notifications and date formats", on_masters=True, needs_worker=None),
 )
 MASTER_FEATURES = tuple(feature.name for feature in FEATURES if feature.on_masters)
 WORKER_FEATURES = tuple(feature.name for feature in FEATURES if feature.needs_worker)

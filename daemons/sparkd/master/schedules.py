@@ -31,7 +31,7 @@ from ..schedules.status import Change, FileCopies, Status, Wait
 from ..settings import MasterSettings
 from ..uploads.claims import share_of
 from ..util.clock import boot_s, wall_ms
-from .options import UnsupportedOption, require_supported_masters
+from .options import UnsupportedOption, require_new_masters, require_supported_masters
 from .owners import Owners
 
 #: Seconds between two checks for due occurrences.
@@ -160,6 +160,14 @@ class Schedules:
         return _Delay(scheduled_s, Wait(answer.message.rstrip("."), rejected=not answer.full), retry_at_s)
 
     # Requests
+
+    def _require_new_masters(self, usage: str) -> None:
+        """Reject a request that a master of 0.7.0 would ignore after a failover. `usage` names the option."""
+        master = self._master
+        try:
+            require_new_masters(usage, master.settings, master.masters(), self._context().cluster.workers.values())
+        except UnsupportedOption as error:
+            raise ScheduleError(409, str(error)) from None
 
     def validate(self, requested: Schedule) -> str:
         """Reject a schedule that the leader cannot store or run now. Return a warning about the job, or ""."""
