@@ -1,9 +1,10 @@
-"""A random scenario with two schedules beside the usual jobs and faults. The leader often dies just after it has stored a run."""
+"""Two schedules and a backfill beside the usual random jobs and faults. The leader often dies just after it has stored a run."""
 
 from __future__ import annotations
 
 from contextlib import ExitStack
 from dataclasses import replace
+from functools import partial
 from unittest import mock
 
 from sim_checks import Request
@@ -14,13 +15,16 @@ from sparkd.coordination import records
 from sparkd.core.effects import Answer
 from sparkd.core.schedules import Schedule
 from sparkd.master import schedules
-from sparkd.schedules import rules
+from sparkd.schedules import backfills, history, rules
 
 #: The schedules' clock runs this many times faster than the simulation, so that an occurrence is due every 3 s.
 SPEED = 20
 #: The seconds that each schedule's job runs. The runs of the second schedule outlast the next occurrence.
 JOBS = {"short": "0.3", "long": "4"}
 LEADER_DEATHS = 0.3
+#: Five occurrences before the start of the simulation, which a client queues for the schedule "short".
+BACKFILL = backfills.Request("backfill", "2001-01-01T00:01..2001-01-01T00:05", queue=True)
+BACKFILL_TIMES = [978307260 + 60 * number for number in range(5)]
 
 
 class Schedules(Scenario):
@@ -31,15 +35,16 @@ class Schedules(Scenario):
         self.paused = set()
         describe_run = rules.describe_run
 
-        def named_run(schedule, description, scheduled_s, context):
-            name = f"{schedule.name} at {scheduled_s}"
+        def named_run(schedule, description, run, context):
+            name = f"{schedule.name} at {run.scheduled_s}"
             self.checks.requests.setdefault(name, Request(name, "", False, open=False))
-            return replace(describe_run(schedule, description, scheduled_s, context), name=name)
+            return replace(describe_run(schedule, description, run, context), name=name)
 
         with ExitStack() as stack:
             stack.enter_context(mock.patch.object(rules, "describe_run", named_run))
             clocks = {"wall_ms": lambda: START_MS + int(SPEED * 1000 * self.runtime.time), "boot_s": lambda: self.runtime.time}
             stack.enter_context(mock.patch.multiple(schedules, CHECK_S=0.25, RETRY_S=1.0, **clocks))
+            stack.enter_context(mock.patch.object(history, "RECENT_RESULTS", 10**6))
             return super().run()
 
     def _live(self):
@@ -48,10 +53,14 @@ class Schedules(Scenario):
         for name, seconds in JOBS.items():
             job = {"kind": "command", "argv": ["job", seconds, "0"], "memory_mb": 128, "timeout_s": 30}
             schedule = Schedule(name, "* * * * *", "UTC", job)
-            self._insist(lambda master, schedule=schedule: master.schedules.deploy(schedule), lambda: None)
+            self._insist(lambda master, schedule=schedule: master.schedules.deploy(schedule), partial(self._backfill, name))
         super()._live()
         if not self.runtime.failures:
             self._check_histories()
+
+    def _backfill(self, name):
+        if name == "short":
+            self._insist(lambda master: master.schedules.run(name, BACKFILL), lambda: self.sim.counts.update(["backfill"]))
 
     def _insist(self, request, done):
         """Repeat a request until a leader acknowledges it."""
@@ -91,6 +100,7 @@ class Schedules(Scenario):
         super()._recover()
         self.runtime.run(self.runtime.time + 60, lambda: self.stored.keys() == JOBS.keys())
         self.runtime.run(self.runtime.time + 10)
+        self.runtime.run(self.runtime.time + 120, lambda: self.sim.counts["backfill"] and not self.stored["short"].get("backfills"))
         for name in JOBS:
             self._insist(lambda master, name=name: master.schedules.pause(name), lambda name=name: self.paused.add(name))
         self.runtime.run(self.runtime.time + 60, lambda: self.paused == JOBS.keys())
@@ -104,6 +114,10 @@ class Schedules(Scenario):
             }
             if {result["driver_id"]: result.get("state") for result in results if "driver_id" in result} != drivers:
                 self.runtime.fail(f"the history of {name} differs from its drivers: {results}, {drivers}")
+            backfilled = [result["scheduled_s"] for result in results if result["manual"]]
+            if backfilled != (BACKFILL_TIMES if name == "short" else []):
+                self.runtime.fail(f"the backfill of {name} repeats, omits or reorders a run: {results}")
+            results = [result for result in results if not result["manual"]]
             listed = [time for one in results for time in range(one.get("first_s", one["scheduled_s"]), one["scheduled_s"] + 1, 60)]
             if listed and listed != list(range(listed[0], self.stored[name]["cursor_s"] + 1, 60)):
                 self.runtime.fail(f"the history of {name} repeats or omits an occurrence: {results}")

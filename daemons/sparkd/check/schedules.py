@@ -27,5 +27,10 @@ def schedule_problems(name: str, schedules: Sequence[Row]) -> list[Problem]:
     return [Problem("schedule_absent", "", f"the schedule {name} does not exist", "create it with `sparkd submit --schedule`")]
 
 
+def schedule_notes(name: str, schedules: Sequence[Row]) -> list[str]:
+    """Return the sentences about one schedule's failures that do not fail the check. A leader of 0.7.0 reports none."""
+    return next((list(schedule.get("notes", ())) for schedule in schedules if schedule["name"] == name), [])
+
+
 def _parse(problem: Row) -> Problem:
     return Problem(problem["code"], "", problem["message"], problem["fix"])

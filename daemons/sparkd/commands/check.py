@@ -11,7 +11,7 @@ from pathlib import Path
 
 from ..check import heartbeat, rules
 from ..check.queries import MasterReport, query_cluster
-from ..check.schedules import schedule_problems
+from ..check.schedules import schedule_notes, schedule_problems
 from ..client.rest import Client
 from ..core.schedules import name_problem
 from ..shared.expiry import DAY_S, WARNING_S
@@ -33,13 +33,14 @@ def run(argv: list[str]) -> int:
     client = create_client(args)
     masters: list[MasterReport] = []
     if args.schedule:
-        problems = schedule_problems(args.schedule, client.schedules())
+        schedules = client.schedules()
+        problems, notes = schedule_problems(args.schedule, schedules), schedule_notes(args.schedule, schedules)
     else:
         problems, masters = _check(client, args.expiry_warning)
+        notes = rules.find_notes(masters)
     if url and not problems:
         problems = heartbeat.send(url)
     problems = list(dict.fromkeys([*problems, *_send_schedule_heartbeats(masters, schedule_urls)]))
-    notes = rules.find_notes(masters)
     if args.json:
         print_json({"healthy": not problems, "problems": [asdict(problem) for problem in problems], "notes": notes})
     else:

@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from .values import Json, Upload
+from .values import SCHEDULE_VARIABLE, DriverDescription, Json, Upload
 
 #: The prefix of a schedule's record id.
 PREFIX = "schedule-"
@@ -17,7 +17,18 @@ PREFIX = "schedule-"
 REQUEST_PREFIX = "schedule:"
 #: The result of `kind_of` for a schedule.
 KIND = "schedule"
+TIME_VARIABLE = "SPARKD_SCHEDULED_TIME"
+#: The client stores the project's commit in this variable, because a master of 0.7.0 would reject or drop a new field.
+COMMIT_VARIABLE = "SPARKD_GIT_COMMIT"
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
+
+
+@dataclass(frozen=True, slots=True)
+class Peak:
+    """The peak memory of a driver or of its largest executor, and the memory that the process was given."""
+
+    used_mb: int
+    limit_mb: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,6 +37,8 @@ class Result:
 
     state: the driver's final state, MISSED, UNKNOWN if the driver's record was dropped too early, or "" while the driver is active.
     first_s: the first of several missed occurrences. `scheduled_s` is then the last.
+    request: the id of the `sparkd schedule run` that started a manual run. version: the code that ran (see schedules/submission.py).
+    duration_ms: the time from the driver's submission to its end.
     """
 
     scheduled_s: int
@@ -34,6 +47,27 @@ class Result:
     first_s: int | None = None
     manual: bool = False
     ended_ms: int | None = None
+    request: str = ""
+    version: str = ""
+    duration_ms: int | None = None
+    driver_memory: Peak | None = None
+    executor_memory: Peak | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Backfill:
+    """The runs that one `sparkd schedule run` has queued.
+
+    times_s: the scheduled times that have no driver yet, in order. started: the number of runs that have a driver.
+    arguments: appended to the job's arguments.
+    """
+
+    id: str
+    times_s: tuple[int, ...]
+    queued_ms: int
+    started: int = 0
+    arguments: tuple[str, ...] = ()
+    submitted_by: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +80,7 @@ class Schedule:
     restored_ms: the value of Counters.restored_ms at the last deployment or resumption. A later restore therefore blocks the schedule.
     owner_key: a fingerprint of the owner's secret at that time. removed_owner: the owner whose removal has erased the submission.
     python: the minor version and architecture for which the uploaded packages were built, such as "3.11 x86_64".
+    backfills: the queued runs, oldest request first. forgotten_s: the newest failure that the history has dropped before its repair.
     """
 
     name: str
@@ -66,6 +101,8 @@ class Schedule:
     paused: bool = False
     results: tuple[Result, ...] = ()
     last_success_ms: int | None = None
+    backfills: tuple[Backfill, ...] = ()
+    forgotten_s: int | None = None
 
     @property
     def id(self) -> str:
@@ -86,6 +123,11 @@ class Schedule:
         """Return the request id of an occurrence. Every leader computes the same id, so the occurrence gets one driver."""
         return f"{self.request_stem}-{scheduled_s}"
 
+    def manual_request_id(self, request: str, index: int = 0) -> str:
+        """Return the request id of the run at position `index` of one `sparkd schedule run`."""
+        stem = f"{REQUEST_PREFIX}{self.name}:manual:{request}"
+        return f"{stem}:{index}" if index else stem
+
 
 def name_problem(name: str) -> str:
     """Return why a schedule's name is invalid, or ""."""
@@ -95,6 +137,12 @@ def name_problem(name: str) -> str:
         f"{name[:80]!r} is not a valid schedule name; use up to 64 ASCII letters, digits, periods, hyphens and underscores, "
         "starting with a letter or a digit, such as nightly-orders"
     )
+
+
+def lasting_variables(description: DriverDescription) -> dict[str, str]:
+    """Return the variables that a completed driver keeps, so that a later leader can still add the run to its schedule's history."""
+    names = (SCHEDULE_VARIABLE, TIME_VARIABLE, COMMIT_VARIABLE) if description.is_scheduled else ()
+    return {name: description.environment[name] for name in names if name in description.environment}
 
 
 def kind_of(record_kind: str, record_id: str) -> str:

@@ -110,6 +110,7 @@ def add_master_api(app: web.Application, daemon: MasterInterface) -> None:
         ("POST", "schedules/{name}/pause", api.schedules.pause),
         ("POST", "schedules/{name}/resume", api.schedules.resume),
         ("POST", "schedules/{name}/runs", api.schedules.run),
+        ("POST", "schedules/{name}/cancel", api.schedules.cancel),
         ("POST", "revocations", api.revoke),
         ("GET", "revocations", stored(daemon, api.revocations)),
         ("GET", "uploads", api.upload_limits),

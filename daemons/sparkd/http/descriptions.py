@@ -66,7 +66,7 @@ def _parse_basic_fields(body: Mapping[str, Json]) -> dict[str, Any]:
         if fields[name] and not MINOR.fullmatch(fields[name]):
             raise BadDescription(f"description.{name}: must be a minor version in the form X.Y")
     for name in _LISTS:
-        fields[name] = _parse_list(body.get(name, []), name)
+        fields[name] = parse_list(body.get(name, []), name)
     for name in _MAPS:
         fields[name] = _parse_map(body.get(name, {}), name)
     if any(not key or "=" in key for key in fields["environment"]):
@@ -105,7 +105,8 @@ def _decode(expected: type[T], value: Json, name: str) -> T:
         raise BadDescription(f"description.{name}: {error}") from None
 
 
-def _parse_list(value: Json, name: str) -> tuple[str, ...]:
+def parse_list(value: Json, name: str) -> tuple[str, ...]:
+    """Return the strings of the field `name`. Raises BadDescription."""
     if not isinstance(value, list):
         raise BadDescription(f"description.{name}: must be a list of strings")
     return tuple(_parse_text(item, f"{name}[{index}]") for index, item in enumerate(value))

@@ -16,16 +16,17 @@ from aiohttp import web
 from .. import audit
 from ..core import ownership, schedules
 from ..core.cluster import Cluster
+from ..core.revocations import fingerprint
 from ..core.schedules import Schedule
 from ..core.values import Json
 from ..core.visibility import visible
 from ..errors import NotAlive, NotDurable, ScheduleError
-from ..schedules import cron, rules
+from ..schedules import backfills, cron, placeholders, rules, submission
 from ..schedules.status import Change, Status
 from ..util.clock import wall_ms
 from ..util.http_headers import USER_HEADER
 from . import scope
-from .descriptions import parse_description
+from .descriptions import parse_description, parse_list
 from .interfaces import MasterInterface
 from .responses import BadBody, json_response
 from .security.access import identity_of
@@ -44,6 +45,11 @@ def list_statuses(daemon: MasterInterface, cluster: Cluster) -> Steps[list[Statu
             statuses.append(daemon.schedules.status(name))
         yield
     return statuses
+
+
+def visible_settings(schedule: Schedule, request: web.Request) -> dict[str, str]:
+    """Return a schedule's redacted arguments and settings if the client may change the schedule, and otherwise nothing."""
+    return submission.describe(schedule) if ownership.may_change(identity_of(request), schedule.owner) else {}
 
 
 class ScheduleRoutes:
@@ -73,11 +79,15 @@ class ScheduleRoutes:
 
     def show(self, request: web.Request) -> web.Response:
         """Respond with one schedule."""
-        return json_response(dataclasses.asdict(self._daemon.schedules.status(self._name(request, ownership.may_read))))
+        name = self._name(request, ownership.may_read)
+        settings = visible_settings(self._cluster().schedules[name], request)
+        return json_response({**dataclasses.asdict(self._daemon.schedules.status(name)), "settings": settings})
 
     async def deploy(self, request: web.Request) -> web.Response:
         """Create or update a schedule."""
-        body = await self._read_body(request, {"cron", "time_zone", "description", "single_copy"}, False)
+        body = await self._read_body(request, {"cron", "time_zone", "description", "single_copy", "dry_run"}, False)
+        if _flag(body, "dry_run"):
+            return await self._deploy(self._parse(request, body), dry_run=True)
         with _audited("schedule_deploy", request):
             schedule = self._parse(request, body)
             self._daemon.schedules.validate(schedule)  # A client must not upload the files of an invalid schedule.
@@ -86,17 +96,25 @@ class ScheduleRoutes:
             if pending is not None:
                 return pending
         with _audited("schedule_deploy", request, stores=True):
-            created = schedule.name not in self._cluster().schedules
-            change = await self._daemon.schedules.deploy(schedule)
+            response = await self._deploy(schedule, dry_run=False)
         await self._uploads.pin_now()
-        return json_response({**_describe_change(change), "created": created})
+        return response
+
+    async def _deploy(self, schedule: Schedule, dry_run: bool) -> web.Response:
+        previous = self._cluster().schedules.get(schedule.name)
+        created = previous is None or bool(previous.removed_owner)
+        change = await self._daemon.schedules.deploy(schedule, dry_run)
+        changes = [dataclasses.asdict(difference) for difference in change.differences]
+        return json_response({**_describe_change(change), "created": created, "changes": changes})
 
     def _parse(self, request: web.Request, body: Mapping[str, Json]) -> Schedule:
         name = request.match_info["name"]
         expression = cron.normalize(_text(body, "cron", ""))
-        zone = _text(body, "time_zone", cron.DEFAULT_ZONE)
+        zone = cron.normalize_zone(_text(body, "time_zone", cron.DEFAULT_ZONE))
         claimed = unquote(request.headers.get(USER_HEADER, ""))
-        description = scope.submitted(self._daemon, request, parse_description(body.get("description")), claimed)
+        job = body.get("description")
+        parsed = parse_description(placeholders.unmarked(job) if isinstance(job, dict) else job)
+        description = scope.submitted(self._daemon, request, parsed, claimed)
         if why := schedules.name_problem(name) or rules.submission_problem(description):
             raise ScheduleError(400, why)
         try:
@@ -107,7 +125,7 @@ class ScheduleRoutes:
             name,
             expression,
             zone,
-            body["description"],
+            placeholders.marked(body["description"]),
             uploads=description.uploads,
             single_copy=body.get("single_copy") is True,
             owner=description.owner,
@@ -123,10 +141,10 @@ class ScheduleRoutes:
 
     async def resume(self, request: web.Request) -> web.Response:
         """Resume a paused or blocked schedule."""
-        await self._read_body(request, set(), True)
+        body = await self._read_body(request, {"rewind"}, True)
         with _audited("schedule_resume", request, stores=True):
             name = self._name(request, ownership.may_change)
-            change = await self._daemon.schedules.resume(name, ownership.may_administer(identity_of(request)))
+            change = await self._daemon.schedules.resume(name, ownership.may_administer(identity_of(request)), _flag(body, "rewind"))
         return json_response(_describe_change(change))
 
     async def delete(self, request: web.Request) -> web.Response:
@@ -138,15 +156,43 @@ class ScheduleRoutes:
         return json_response({"name": name})
 
     async def run(self, request: web.Request) -> web.Response:
-        """Start a run now."""
-        body = await self._read_body(request, {"for", "request_id"}, True)
-        request_id = _text(body, "request_id", "") or secrets.token_hex(16)
+        """Start or queue runs."""
+        runs = _parse_runs(await self._read_body(request, {"for", "request_id", "queue", "failed", "arguments"}, True))
         with _audited("schedule_run", request, stores=True):
             name = self._name(request, ownership.may_change)
-            answer, scheduled_time = await self._daemon.schedules.run(name, _text(body, "for", ""), request_id)
-            if not answer.ok:
-                raise ScheduleError(429 if answer.full else 409, answer.message)
-        return json_response({"id": answer.id, "scheduled_time": scheduled_time, "warning": answer.warning})
+            if runs.arguments:
+                self._require_owner(request, self._cluster().schedules[name])
+            accepted = await self._daemon.schedules.run(name, runs)
+        return json_response(dataclasses.asdict(accepted))
+
+    def _require_owner(self, request: web.Request, schedule: Schedule) -> None:
+        """Reject arguments from anyone but the owner, because they can make a program run other code under the owner's account."""
+        owner = ownership.runs_as(schedule.owner)
+        if self._daemon.settings.separate_users and scope.owner_of(self._daemon, request) != owner:
+            raise ScheduleError(403, f"Only {owner}, who owns the schedule, may pass arguments to a run. Repeat the run without arguments.")
+
+    async def cancel(self, request: web.Request) -> web.Response:
+        """Cancel queued runs."""
+        body = await self._read_body(request, {"request"}, True)
+        with _audited("schedule_cancel", request, stores=True):
+            status, count = await self._daemon.schedules.cancel(self._name(request, ownership.may_change), _text(body, "request", ""))
+        return json_response({**dataclasses.asdict(status), "cancelled": count})
+
+
+def _parse_runs(body: Mapping[str, Json]) -> backfills.Request:
+    request_id = _text(body, "request_id", "") or secrets.token_hex(16)
+    runs = backfills.Request(
+        id=fingerprint(request_id.encode(errors="surrogatepass")),
+        time=_text(body, "for", ""),
+        failed=_flag(body, "failed"),
+        queue=_flag(body, "queue"),
+        arguments=parse_list(body.get("arguments", []), "arguments"),
+    )
+    if runs.selects_several and not runs.queue:
+        raise BadBody(400, "queue: must be true for a range and for the failed runs")
+    if why := placeholders.problem(runs.arguments):
+        raise BadBody(400, f"arguments: {why}")
+    return runs
 
 
 def _describe_change(change: Change) -> dict[str, Json]:
@@ -157,6 +203,13 @@ def _text(body: Mapping[str, Json], field: str, default: str) -> str:
     value = body.get(field, default)
     if not isinstance(value, str):
         raise BadBody(400, f"{field}: must be a string")
+    return value
+
+
+def _flag(body: Mapping[str, Json], field: str) -> bool:
+    value = body.get(field, False)
+    if not isinstance(value, bool):
+        raise BadBody(400, f"{field}: must be true or false")
     return value
 
 

@@ -10,6 +10,7 @@ import asyncio
 import contextlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import datetime
 from typing import Protocol
 
 from .. import audit
@@ -19,14 +20,14 @@ from ..core import events as ev
 from ..core.cluster import Cluster
 from ..core.effects import Answer
 from ..core.ownership import SHARED_USER, runs_as
-from ..core.revocations import fingerprint
-from ..core.schedules import REQUEST_PREFIX, Schedule
+from ..core.schedules import TIME_VARIABLE, Backfill, Schedule
 from ..core.states import MasterStatus
 from ..core.values import FROM_HOST_PROPERTY, DriverDescription, Json
 from ..errors import NotAlive, NotDurable, ScheduleError
 from ..http.descriptions import BadDescription, parse_description
-from ..schedules import cron, limits, rules, status
-from ..schedules.rules import Context
+from ..schedules import backfills, history, limits, placeholders, rules, status
+from ..schedules.backfills import Accepted, Request
+from ..schedules.rules import Context, PlannedRun
 from ..schedules.status import Change, FileCopies, Status, Wait
 from ..settings import MasterSettings
 from ..uploads.claims import share_of
@@ -63,9 +64,9 @@ class SchedulesMaster(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class _Delay:
-    """Why the occurrence at `scheduled_s` has not started, and when to try again (CLOCK_BOOTTIME)."""
+    """Why a run has not started, and when to try again (CLOCK_BOOTTIME)."""
 
-    scheduled_s: int
+    run: PlannedRun
     wait: Wait
     retry_at_s: float = 0.0
 
@@ -101,8 +102,8 @@ class Schedules:
 
     def _describe(self, schedule: Schedule, context: Context) -> Status:
         delay = self._delays.get(schedule.name)
-        is_current = delay is not None and delay.scheduled_s > schedule.cursor_s and not schedule.paused
-        return status.describe(schedule, context, delay.wait if delay and is_current else None, self.file_copies)
+        wait = delay.wait if delay and delay.run == rules.next_run(schedule, context) else None
+        return status.describe(schedule, context, wait, self.file_copies)
 
     # Starting runs
 
@@ -114,50 +115,60 @@ class Schedules:
                 await self.check()
 
     async def check(self) -> None:
-        """Record the results of all schedules, and start their due occurrences."""
+        """Record the results of all schedules, and start their due occurrences and their queued runs."""
         names = list(self._context().cluster.schedules)
         self._delays = {name: self._delays[name] for name in names if name in self._delays}
+        waiting = []
         for name in names:
-            with contextlib.suppress(ScheduleError):  # The schedule was deleted while an earlier run was being stored.
-                await self._advance(name)
+            with contextlib.suppress(ScheduleError):  # The schedule was deleted meanwhile.
+                schedule, context = self._record(name)
+                if rules.next_run(schedule, context):
+                    waiting.append((rules.start_order(schedule, context), name))
             await asyncio.sleep(0)  # After an outage, evaluating all expressions at once could delay the lease's renewal.
+        for _, name in sorted(waiting):
+            with contextlib.suppress(ScheduleError):
+                await self._advance(name)
+            await asyncio.sleep(0)
 
-    async def _advance(self, name: str) -> None:
+    def _record(self, name: str) -> tuple[Schedule, Context]:
+        """Store what the drivers show about a schedule's runs. Return the schedule with its context."""
         context = self._context()
         schedule = self._get(name, context)
         if self._owner_was_removed(schedule):
             schedule = rules.erase(schedule)
         self._store(schedule, context)
-        scheduled_s = rules.due(schedule, context)
+        return schedule, context
+
+    async def _advance(self, name: str) -> None:
+        schedule, context = self._record(name)
+        run = rules.next_run(schedule, context)
         delay = self._delays.get(name)
-        if scheduled_s is None or (delay and delay.scheduled_s == scheduled_s and boot_s() < delay.retry_at_s):
+        if run is None or (delay and delay.run == run and boot_s() < delay.retry_at_s):
             return
-        delay = await self._start(schedule, scheduled_s, context)
-        if delay:
+        if delay := await self._start(schedule, run, context):
             self._delays[name] = delay
-            return
-        context = self._context()
-        self._store(self._get(name, context), context)
+        else:
+            self._record(name)
 
     def _owner_was_removed(self, schedule: Schedule) -> bool:
         owners = self._master.owners
         # The user `shared` is only ever disabled, and its schedules continue when it is enabled again.
         return owners is not None and schedule.owner != SHARED_USER and schedule.owner in owners.current().removed
 
-    async def _start(self, schedule: Schedule, scheduled_s: int, context: Context) -> _Delay | None:
-        """Submit the driver of an occurrence. Return why it must be submitted again later, or None."""
+    async def _start(self, schedule: Schedule, run: PlannedRun, context: Context) -> _Delay | None:
+        """Submit the driver of a run. Return why it must be submitted again later, or None."""
         retry_at_s = boot_s() + RETRY_S
         try:
-            run = rules.describe_run(schedule, parse_description(dict(schedule.submission)), scheduled_s, context)
+            description = _describe_run(schedule, run, context)
         except BadDescription as error:
-            return _Delay(scheduled_s, Wait(str(error), rejected=True), retry_at_s)
-        if obstacle := rules.obstacle(schedule, run, context.cluster):
-            return _Delay(scheduled_s, Wait(obstacle))
+            return _Delay(run, Wait(str(error), rejected=True), retry_at_s)
+        if obstacle := rules.obstacle(schedule, description, context.cluster):
+            return _Delay(run, Wait(obstacle))
         with audit.acting(audit.Actor(source=f"schedule {schedule.name}", user=schedule.owner)):
-            answer = await self._master.submit(run, schedule.request_id(scheduled_s))
+            answer = await self._master.submit(description, run.request_id)
         if answer.ok:
             return None
-        return _Delay(scheduled_s, Wait(answer.message.rstrip("."), rejected=not answer.full), retry_at_s)
+        return _Delay(run, Wait(answer.message.rstrip("."), rejected=not answer.full), retry_at_s)
 
     # Requests
 
@@ -177,42 +188,46 @@ class Schedules:
             require_supported_masters("the schedule", self._master.masters(), cluster.workers.values())
         except UnsupportedOption as error:
             raise ScheduleError(409, str(error)) from None
+        if placeholders.FORMATS_FIELD in requested.submission:
+            self._require_new_masters(placeholders.FORMATS_USAGE)
         previous = cluster.schedules.get(requested.name)
         if previous and not previous.removed_owner and context.users is not None and runs_as(previous.owner) != requested.owner:
             raise ScheduleError(409, NAME_TAKEN.format(requested.name))
         if why := limits.problem(requested, cluster.schedules, settings.uploads, share_of(settings.uploads)):
             raise ScheduleError(409, why)
-        run = rules.describe_run(requested, parse_description(dict(requested.submission)), context.now_s, context)
-        answer = self._master.check_submission(run)
+        answer = self._master.check_submission(_describe_run(requested, PlannedRun(context.now_s, ""), context))
         if not answer.ok:
             raise ScheduleError(409, answer.message)
         return answer.warning
 
-    async def deploy(self, requested: Schedule) -> Change:
-        """Create or update a schedule."""
+    async def deploy(self, requested: Schedule, dry_run: bool = False) -> Change:
+        """Create or update a schedule. A dry run returns the same result, and stores nothing."""
         job_warning = self.validate(requested)
-        submission, secrets_warning = self._without_secrets(requested)
+        job, secrets_warning = self._without_secrets(requested)
         context = self._context()
         previous = self._get(requested.name, context) if requested.name in context.cluster.schedules else None
-        schedule = rules.deploy(previous, replace(requested, submission=submission), context)
-        # The caller has just verified the copies of these files.
-        counts = {digest: count for digest, count in self.file_copies.counts.items() if digest not in schedule.files}
-        self.file_copies = replace(self.file_copies, counts=counts)
-        omitted_time = _omitted_time(previous, schedule) if previous else None
-        return Change(await self._commit(schedule, context), omitted_time, f"{secrets_warning} {job_warning}".strip())
+        schedule = rules.deploy(previous, replace(requested, submission=job), context)
+        if dry_run:
+            result = self._describe(schedule, context)
+        else:
+            # The caller has just verified the copies of these files.
+            counts = {digest: count for digest, count in self.file_copies.counts.items() if digest not in schedule.files}
+            self.file_copies = replace(self.file_copies, counts=counts)
+            result = await self._commit(schedule, context)
+        return status.describe_change(previous, schedule, result, f"{secrets_warning} {job_warning}")
 
     def _without_secrets(self, schedule: Schedule) -> tuple[Mapping[str, Json], str]:
         """Return a schedule's submission without the secrets that the workers supply, and a warning or ""."""
-        submission = dict(schedule.submission)
+        job = dict(schedule.submission)
         try:
-            description, warning = self._master.without_secrets(replace(parse_description(submission), owner=schedule.owner))
+            description, warning = self._master.without_secrets(replace(_parse_job(schedule), owner=schedule.owner))
         except FileProblem as error:
             raise ScheduleError(409, str(error)) from None
         properties = dict(description.properties)
-        if FROM_HOST_PROPERTY in submission.get("properties", {}):  # The parser removes this property.
-            properties[FROM_HOST_PROPERTY] = submission["properties"][FROM_HOST_PROPERTY]
+        if FROM_HOST_PROPERTY in job.get("properties", {}):  # The parser removes this property.
+            properties[FROM_HOST_PROPERTY] = job["properties"][FROM_HOST_PROPERTY]
         cleaned = {"properties": properties, "environment": dict(description.environment), "java_options": list(description.java_options)}
-        return submission | cleaned, warning
+        return job | cleaned, warning
 
     async def _commit(self, schedule: Schedule, context: Context) -> Status:
         """Store a user's change durably, and return the resulting status."""
@@ -223,19 +238,19 @@ class Schedules:
         return result
 
     async def pause(self, name: str) -> Status:
-        """Start no further occurrences. An active run continues."""
+        """Start no further occurrences. An active run and the backfills continue."""
         context = self._context()
         return await self._commit(replace(self._get(name, context), paused=True), context)
 
-    async def resume(self, name: str, by_operator: bool) -> Change:
-        """Continue from the current time."""
+    async def resume(self, name: str, by_operator: bool, rewind: bool) -> Change:
+        """Continue from the current time. rules.resume explains `rewind`."""
         context = self._context()
         previous = self._get(name, context)
         blocker = rules.blocker(previous, context)
-        schedule = previous if blocker and blocker.needs_operator and not by_operator else rules.resume(previous, context)
+        schedule = previous if blocker and blocker.needs_operator and not by_operator else rules.resume(previous, context, rewind)
         if blocker := rules.blocker(schedule, context):
             raise ScheduleError(409, f"The schedule {name} cannot be resumed, because {blocker.reason}; {blocker.fix}.")
-        return Change(await self._commit(schedule, context), _omitted_time(previous, schedule))
+        return status.describe_change(previous, schedule, await self._commit(schedule, context))
 
     async def delete(self, name: str) -> None:
         """Delete a schedule. An active run continues."""
@@ -243,46 +258,73 @@ class Schedules:
         self._master.post(ev.ChangeSchedule(name, None))
         await self._master.barrier()
 
-    async def run(self, name: str, time: str, request_id: str) -> tuple[Answer, str]:
-        """Start a run for a date or time, or else for the newest occurrence. Return the leader's answer and the scheduled time."""
+    async def cancel(self, name: str, request: str) -> tuple[Status, int]:
+        """Cancel the queued runs of one request, or all queued runs if `request` is "". Return the status and the number of those runs."""
+        context = self._context()
+        previous = self._get(name, context)
+        schedule = backfills.cancel(previous, request)
+        return await self._commit(schedule, context), backfills.count_queued(previous) - backfills.count_queued(schedule)
+
+    async def run(self, name: str, request: Request) -> Accepted:
+        """Start or queue the runs of a request, unless an earlier attempt of the same request has done so."""
         context = self._context()
         schedule = self._get(name, context)
         if blocker := rules.blocker(schedule, context):
             raise ScheduleError(409, f"The schedule {name} is blocked, because {blocker.reason}; {blocker.fix}.")
-        scheduled_s = _select_time(schedule, time, context.now_s)
-        run = rules.describe_run(schedule, parse_description(dict(schedule.submission)), scheduled_s, context)
-        run_id = f"{REQUEST_PREFIX}{name}:manual:{fingerprint(request_id.encode())}"
-        is_repeated = context.cluster.requests.get(run_id, run.owner) is not None
-        if not is_repeated and (obstacle := rules.obstacle(schedule, run, context.cluster)):
-            raise ScheduleError(409, f"No run was started, because {obstacle}. Wait until that driver has ended, or kill it.")
-        answer = await self._master.submit(replace(run, submitted_by=audit.current().name or run.submitted_by), run_id)
-        if answer.ok:
-            await self._record_manual_run(name, scheduled_s, answer.id)
-        if scheduled_s > context.now_s:
-            answer = replace(answer, warning=f"The scheduled time is in the future. {answer.warning}".strip())
-        return answer, status.format_time(schedule, scheduled_s)
-
-    async def _record_manual_run(self, name: str, scheduled_s: int, driver_id: str) -> None:
+        warning = ""
+        if not backfills.count_runs(schedule, request.id, context):
+            times = backfills.select_times(schedule, request, context.now_s)
+            warning = backfills.warning(schedule, request, times, context.now_s)
+            if times:
+                warning += " " + await self._start_or_queue(schedule, request, times, context)
         try:
-            context = self._context()
-            with contextlib.suppress(ScheduleError):  # The schedule was deleted meanwhile.
-                self._store(rules.record_manual_run(self._get(name, context), scheduled_s, driver_id), context)
-            await self._master.barrier()
+            return await self._confirm_request(name, request.id, warning.strip())
         except (NotAlive, NotDurable) as error:
-            error.uncertain = True  # The driver is stored.
+            error.uncertain = True  # The driver or the backfill may be stored.
             raise
 
+    async def _start_or_queue(self, schedule: Schedule, request: Request, times: list[int], context: Context) -> str:
+        """Start a single run if nothing precedes it, and otherwise queue the runs. Return a warning or ""."""
+        if request.arguments:
+            self._require_new_masters("the arguments of a run")
+        submitted_by = audit.current().name
+        first = PlannedRun(times[0], schedule.manual_request_id(request.id), request.arguments, submitted_by)
+        description = _describe_run(schedule, first, context)
+        obstacle = backfills.obstacle(schedule, request, description, context)
+        if obstacle and not request.queue:
+            raise ScheduleError(409, f"No run was started, because {obstacle}. Wait until that run has ended, or kill it.")
+        if obstacle or len(times) > 1:
+            self._require_new_masters(f"a run that is queued because {obstacle}" if len(times) == 1 else "a backfill")
+            answer = self._master.check_submission(description)
+            if answer.ok:
+                backfill = Backfill(request.id, tuple(times), context.now_ms, arguments=request.arguments, submitted_by=submitted_by)
+                self._store(backfills.enqueue(schedule, backfill), context)
+        else:
+            answer = await self._master.submit(description, first.request_id)
+        if not answer.ok:
+            raise ScheduleError(429 if answer.full else 409, answer.message)
+        return answer.warning
 
-def _omitted_time(previous: Schedule, changed: Schedule) -> str | None:
-    omitted_s = rules.newest_omitted(previous, changed)
-    return None if omitted_s is None else status.format_time(previous, omitted_s)
+    async def _confirm_request(self, name: str, request: str, warning: str) -> Accepted:
+        """Record a request's first driver durably, and describe the request's runs."""
+        context = self._context()
+        schedule = self._get(name, context)
+        driver_id = rules.manual_driver_id(schedule, request, 0, context)
+        driver = context.cluster.driver(driver_id)
+        # A repeated request without a time would select a later occurrence than its driver may have got.
+        if driver and (time := driver.description.environment.get(TIME_VARIABLE)):
+            schedule = history.add_manual_run(schedule, int(datetime.fromisoformat(time).timestamp()), driver_id, request)
+        self._store(schedule, context)
+        first_s = backfills.first_time(schedule, request)
+        first_time = None if first_s is None else status.format_time(schedule, first_s)
+        accepted = Accepted(driver_id, first_time, request, backfills.count_runs(schedule, request, context), warning)
+        await self._master.barrier()
+        return accepted
 
 
-def _select_time(schedule: Schedule, time: str, now_s: int) -> int:
-    """Return the scheduled time of a manual run. Raises ScheduleError."""
-    try:
-        if time:
-            return cron.parse_occurrence(schedule.cron, schedule.time_zone, time)
-        return cron.latest_due(schedule.cron, schedule.time_zone, now_s - cron.HORIZON_S, now_s) or now_s
-    except cron.CronError as error:
-        raise ScheduleError(400, f"{error}.") from None
+def _parse_job(schedule: Schedule) -> DriverDescription:
+    return parse_description(placeholders.unmarked(schedule.submission))
+
+
+def _describe_run(schedule: Schedule, run: PlannedRun, context: Context) -> DriverDescription:
+    return rules.describe_run(schedule, _parse_job(schedule), run, context)

@@ -1,9 +1,14 @@
 """The rules of schedules. No I/O. master/schedules.py applies them, and core/schedules.py has the stored form.
 
-cron     computes the occurrences of an expression
-rules    computes a schedule's next record after a deployment, a resumption or a run
-limits   limits the number and size of schedules and their files
-status   describes a schedule and its problems
+cron           computes the occurrences of an expression
+placeholders   validates and fills the dates in a job's arguments
+rules          computes a schedule's next run, and its record after a deployment, a resumption or a start
+history        records the results, and finds the failures that are not repaired
+backfills      selects and queues the runs of `sparkd schedule run`
+limits         limits the number and size of schedules and their files
+status         describes a schedule and its problems
+submission     describes what a schedule runs, and what a deployment changes
 
-The package is separate from `core`, because an exception in `core` makes the leader reload the whole cluster state.
+docs/reference/schedules.md has the rules. The package is separate from `core`, because an exception in `core` makes the leader
+reload the whole cluster state.
 """

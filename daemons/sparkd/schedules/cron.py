@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from datetime import date, datetime, time, timedelta
+from collections.abc import Iterator
+from datetime import UTC, date, datetime, time, timedelta
 from functools import cache, lru_cache
 from importlib import resources
 from zoneinfo import ZoneInfo
@@ -27,6 +28,12 @@ MAX_LENGTH = 200
 HORIZON_S = 8 * 366 * 86400
 #: The number of values of each field.
 _FIELD_SIZES = (60, 24, 31, 12, 7)
+#: A time in these years can be moved by a placeholder's offset without leaving the calendar.
+_YEARS = range(1100, 9900)
+_QUARTZ_WEEKDAYS = (
+    "its weekday is a number, which means another day in Quartz and Databricks (1 is Sunday) than in cron (1 is Monday). "
+    "Write five fields without ?, and name the weekdays: Quartz's 2-6 is MON-FRI, its 6#3 is FRI#3, and its 6L is 5L"
+)
 _EXAMPLE = 'For example, "0 2 * * *" means every day at 02:00'
 
 
@@ -47,6 +54,11 @@ def load_zone(name: str) -> ZoneInfo:
         raise CronError(f"The time zone {name[:MAX_LENGTH]!r} is unknown. Use a name such as {example or 'Europe/Berlin'}, or UTC")
     with resources.files("tzdata").joinpath(f"zoneinfo/{name}").open("rb") as file:
         return ZoneInfo.from_file(file, key=name)
+
+
+def normalize_zone(name: str) -> str:
+    """Return a zone's name in its official case, or an unknown name unchanged."""
+    return next((known for known in _zone_names() if known.lower() == name.lower()), name)
 
 
 def local_time(zone: str, unix_s: int) -> datetime:
@@ -109,9 +121,27 @@ def latest_due(cron: str, zone: str, cursor_s: int, now_s: int) -> int | None:
     return next_after(cron, zone, low)
 
 
+def between(cron: str, zone: str, first_s: int, last_s: int) -> Iterator[int]:
+    """Yield the occurrences from `first_s` up to and including `last_s`. Raises CronError."""
+    unix_s = first_s - 1
+    while (unix_s := next_after(cron, zone, unix_s)) <= last_s:
+        yield unix_s
+
+
+def date_of(cron: str, zone: str, unix_s: int) -> date:
+    """Return an occurrence's date. If the clocks have skipped its time, that is the date of the skipped time. Raises CronError."""
+    before, moment = (local_time(zone, second).replace(tzinfo=UTC) for second in (unix_s - 1, unix_s))
+    before_s, moment_s = int(before.timestamp()), int(moment.timestamp())
+    follows_gap = moment_s > before_s + 1
+    if follows_gap and next_after(cron, "UTC", moment_s - 1) != moment_s:
+        return local_time("UTC", min(moment_s, next_after(cron, "UTC", before_s))).date()
+    return moment.date()
+
+
 def normalize(cron: str) -> str:
-    """Return an expression with single spaces between its fields."""
-    return " ".join(cron.split())
+    """Return an expression with single spaces between its fields, or an alias in lower case."""
+    expression = " ".join(cron.split())
+    return expression.lower() if expression.lower() in ALIASES else expression
 
 
 def validate(cron: str, zone: str, now_s: int) -> None:
@@ -119,6 +149,8 @@ def validate(cron: str, zone: str, now_s: int) -> None:
     if len(cron) > MAX_LENGTH or not (cron.isascii() and cron.isprintable()):
         raise _invalid(cron, f"it must have at most {MAX_LENGTH} printable ASCII characters")
     fields = ALIASES.get(cron, cron).split()
+    if _has_quartz_weekday(fields):
+        raise _invalid(cron, _QUARTZ_WEEKDAYS)
     if len(fields) != len(_FIELD_SIZES):
         raise _invalid(cron, "it needs five fields, which are the minute, the hour, the day of the month, the month and the weekday")
     _, _, day, _, weekday = fields
@@ -127,6 +159,8 @@ def validate(cron: str, zone: str, now_s: int) -> None:
     # Cron combines two day fields with "or", or with "and" if one starts with *. Neither is usually the intention.
     if "*" not in (day, weekday):
         raise _invalid(cron, "set either the day of the month or the weekday; for the first Monday of a month, write MON#1")
+    if re.search(r"(?:^|,)\w+/", weekday):  # Implementations disagree on whether MON/2 includes Sunday.
+        raise _invalid(cron, "a step in the weekday needs a range, such as MON-FRI/2")
     for field, size in zip(fields, _FIELD_SIZES, strict=True):
         if any(int(step) > size for step in re.findall(r"/([0-9]+)", field)):
             raise _invalid(cron, f"the step in {field} exceeds the field's {size} values")
@@ -134,27 +168,53 @@ def validate(cron: str, zone: str, now_s: int) -> None:
         raise _invalid(cron, "it matches no date in the next eight years")
 
 
+def _has_quartz_weekday(fields: list[str]) -> bool:
+    """Return whether an expression is in Quartz's syntax, with or without its seconds, and has a weekday number."""
+    if "?" in fields[4:]:  # The weekday is unset.
+        return False
+    # Otherwise ? is the day of the month, which is two fields before the weekday.
+    position = fields.index("?") + 2 if "?" in fields else 5
+    return position < len(fields) and bool(re.search(r"(?<![#/0-9])[0-9]", fields[position]))
+
+
 def parse_occurrence(cron: str, zone: str, text: str) -> int:
     """Return the only occurrence on a date, or the time that a text names. A time without an offset is in `zone`. Raises CronError."""
-    try:
-        if "T" not in text.upper() and " " not in text:
-            return _only_occurrence_on(cron, zone, date.fromisoformat(text))
-        moment = datetime.fromisoformat(text.upper())
-        unix_s = int((moment if moment.tzinfo else moment.replace(tzinfo=load_zone(zone))).timestamp())
-        local_time(zone, unix_s)  # This fails at the limits of the calendar.
-    except CronError:
-        raise
-    except (ValueError, OverflowError):
-        raise CronError(f"{text[:MAX_LENGTH]!r} is neither a date such as 2027-01-31 nor a time such as 2027-01-31T02:00") from None
-    return unix_s
-
-
-def _only_occurrence_on(cron: str, zone: str, day: date) -> int:
-    start_s = int(datetime.combine(day, time(), load_zone(zone)).timestamp())
-    end_s = int(datetime.combine(day + timedelta(days=1), time(), load_zone(zone)).timestamp())
+    start_s, end_s = parse_period(cron, zone, text)
+    if start_s == end_s:
+        return start_s
     first_s, second_s = next_times(cron, zone, start_s - 1, 2)
-    if first_s >= end_s:
-        raise CronError(f"The schedule has no occurrence on {day}. Pass a full time, such as {day}T02:00")
-    if second_s < end_s:
-        raise CronError(f"The schedule has several occurrences on {day}. Pass a full time, such as {local_time(zone, first_s).isoformat()}")
+    if first_s > end_s:
+        raise CronError(f"The schedule has no occurrence on {text}. Pass a full time, such as {text}T02:00")
+    if second_s <= end_s:
+        example = local_time(zone, first_s).isoformat()
+        raise CronError(f"The schedule has several occurrences on {text}. Pass a full time, such as {example}, or {text}..{text} for all")
     return first_s
+
+
+def parse_period(cron: str, zone: str, text: str) -> tuple[int, int]:
+    """Return the first and the last second of a date, of a time, or of a range FIRST..LAST of either. Raises CronError."""
+    first, separator, last = text.partition("..")
+    start_s, _ = _parse_date_or_time(cron, zone, first)
+    _, end_s = _parse_date_or_time(cron, zone, last if separator else first)
+    if start_s > end_s:
+        raise CronError(f"The range {text} ends before it starts. Write {last}..{first}")
+    return start_s, end_s
+
+
+def _parse_date_or_time(cron: str, zone: str, text: str) -> tuple[int, int]:
+    try:
+        moment = datetime.fromisoformat(text.upper())
+    except ValueError:
+        moment = None
+    if moment is None or moment.year not in _YEARS:
+        raise CronError(f"{text[:MAX_LENGTH]!r} is neither a date such as 2027-01-31 nor a time such as 2027-01-31T02:00")
+    if "T" not in text.upper() and " " not in text:
+        return _start_of(cron, zone, moment.date()), _start_of(cron, zone, moment.date() + timedelta(days=1)) - 1
+    unix_s = int((moment if moment.tzinfo else moment.replace(tzinfo=load_zone(zone))).timestamp())
+    return unix_s, unix_s
+
+
+def _start_of(cron: str, zone: str, day: date) -> int:
+    """Return the first second at which an occurrence can have this date."""
+    midnight_s = int(datetime.combine(day, time(), load_zone(zone)).timestamp())
+    return midnight_s if date_of(cron, zone, midnight_s) == day else midnight_s + 1

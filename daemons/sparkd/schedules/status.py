@@ -8,20 +8,23 @@ from datetime import UTC, datetime
 from typing import Literal
 
 from ..core import job_options
-from ..core.schedules import Result, Schedule
+from ..core.schedules import Backfill, Peak, Result, Schedule
 from ..core.states import DriverState
 from ..core.values import Json
-from . import cron, rules
+from . import cron, history, placeholders, rules, submission
 from .rules import Context
+from .submission import Difference
 
 #: A run is late if it has not started this many seconds after its scheduled time.
 LATE_S = 15 * 60
 NEXT_TIMES = 3
+#: A note lists this many of the newest failures.
+NOTED_FAILURES = 10
 
 
 @dataclass(frozen=True, slots=True)
 class Wait:
-    """The reason why a due occurrence has no driver yet. `rejected` is false if the occurrence only waits for a name or for capacity."""
+    """The reason why the next run has no driver yet. `rejected` is false if the run only waits for a name or for capacity."""
 
     reason: str
     rejected: bool = False
@@ -34,6 +37,7 @@ class Change:
     status: Status
     omitted_time: str | None
     warning: str = ""
+    differences: tuple[Difference, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +68,23 @@ class Run:
     first_missed_time: str | None
     manual: bool
     ended_ms: int | None
+    request: str
+    version: str
+    duration_ms: int | None
+    driver_memory: Peak | None
+    executor_memory: Peak | None
+
+
+@dataclass(frozen=True, slots=True)
+class QueuedRuns:
+    """The public description of a Backfill. It omits the arguments, which may be secret."""
+
+    request: str
+    submitted_by: str
+    next_time: str
+    last_time: str
+    started: int
+    queued: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,10 +98,16 @@ class Status:
     cron: str
     time_zone: str
     options: Mapping[str, Json]
+    commit: str
+    digest: str
+    version: str
     state: Literal["ACTIVE", "PAUSED", "BLOCKED"]
     reason: str
     healthy: bool
     problems: tuple[Problem, ...]
+    notes: tuple[str, ...]
+    failures: tuple[Run, ...]
+    backfills: tuple[QueuedRuns, ...]
     due_time: str | None
     next_run_ms: int | None
     next_times: tuple[str, ...]
@@ -97,6 +124,8 @@ def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: Fi
     due_s = rules.due(schedule, context)
     problems = tuple(_find_problems(schedule, context, wait, copies))
     runs = tuple(_describe_run(schedule, result, context) for result in reversed(schedule.results))
+    environment = schedule.submission.get("environment", {})
+    failures = history.failures(schedule)
     return Status(
         name=schedule.name,
         owner=schedule.owner,
@@ -105,10 +134,16 @@ def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: Fi
         cron=schedule.cron,
         time_zone=schedule.time_zone,
         options={name: schedule.submission[name] for name in job_options.TYPES if name in schedule.submission},
+        commit=submission.commit(environment),
+        digest=submission.digest(schedule.uploads),
+        version=submission.version(environment, schedule.uploads),
         state="PAUSED" if schedule.paused else "BLOCKED" if blocker else "ACTIVE",
         reason=blocker.reason if blocker else _waiting_reason(schedule, context, wait),
         healthy=not problems,
         problems=problems,
+        notes=_note_failures(schedule, failures, context),
+        failures=tuple(_describe_run(schedule, result, context) for result in failures),
+        backfills=tuple(_describe_backfill(schedule, backfill) for backfill in schedule.backfills),
         due_time=None if due_s is None else format_time(schedule, due_s),
         next_run_ms=1000 * upcoming[0] if upcoming else None,
         next_times=tuple(format_time(schedule, unix_s) for unix_s in upcoming),
@@ -116,6 +151,18 @@ def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: Fi
         last_run=runs[0] if runs else None,
         runs=runs,
     )
+
+
+def describe_change(previous: Schedule | None, changed: Schedule, status: Status, warning: str = "") -> Change:
+    """Return the result of a deployment or a resumption. `status` describes the changed schedule."""
+    if previous is None or previous.removed_owner:
+        return Change(status, None, warning.strip())
+    if previous.backfills and not changed.backfills:
+        next_time = format_time(previous, previous.backfills[0].times_s[0])
+        warning = f"The queued runs from {next_time} on were cancelled, because they were queued before the block. {warning.strip()}"
+    omitted_s = rules.newest_omitted(previous, changed)
+    omitted_time = None if omitted_s is None else format_time(previous, omitted_s)
+    return Change(status, omitted_time, warning.strip(), submission.differences(previous, changed))
 
 
 def format_time(schedule: Schedule, unix_s: int) -> str:
@@ -140,7 +187,36 @@ def _describe_run(schedule: Schedule, result: Result, context: Context) -> Run:
         first_missed_time=None if result.first_s is None else format_time(schedule, result.first_s),
         manual=result.manual,
         ended_ms=result.ended_ms,
+        request=result.request,
+        version=result.version,
+        duration_ms=result.duration_ms,
+        driver_memory=result.driver_memory,
+        executor_memory=result.executor_memory,
     )
+
+
+def _describe_backfill(schedule: Schedule, backfill: Backfill) -> QueuedRuns:
+    return QueuedRuns(
+        request=backfill.id,
+        submitted_by=backfill.submitted_by,
+        next_time=format_time(schedule, backfill.times_s[0]),
+        last_time=format_time(schedule, backfill.times_s[-1]),
+        started=backfill.started,
+        queued=len(backfill.times_s),
+    )
+
+
+def _note_failures(schedule: Schedule, failures: list[Result], context: Context) -> tuple[str, ...]:
+    """Return a sentence that lists the failures, unless the only failure is reported as a problem."""
+    if not failures or failures == [history.current_failure(schedule, context.now_s)]:
+        return ()
+    times = []
+    for result in failures[-NOTED_FAILURES:]:
+        start = "" if result.first_s is None else f"{format_time(schedule, result.first_s)} to "
+        times.append(f"{start}{format_time(schedule, result.scheduled_s)} ({result.state})")
+    omitted = f" and {len(failures) - len(times)} earlier times" if len(failures) > len(times) else ""
+    fix = f"to repeat these runs, run `sparkd schedule run {schedule.name} --failed`"
+    return (f"the schedule {schedule.name} has no successful run for {', '.join(times)}{omitted}; {fix}",)
 
 
 def _queued_run(schedule: Schedule, context: Context) -> Result | None:
@@ -176,7 +252,8 @@ def _find_problems(schedule: Schedule, context: Context, wait: Wait | None, copi
     yield from _check_files(schedule, copies)
     yield from _check_python(schedule, context)
     yield from _check_delay(schedule, context, wait)
-    yield from _check_last_outcome(schedule)
+    yield from _check_placeholders(schedule)
+    yield from _check_failure(schedule, context)
 
 
 def _check_files(schedule: Schedule, copies: FileCopies) -> Iterator[Problem]:
@@ -211,13 +288,20 @@ def _check_delay(schedule: Schedule, context: Context, wait: Wait | None) -> Ite
         yield Problem("schedule_late", f"{message} ({reason})" if reason else message, f"see `sparkd schedule show {schedule.name}`")
 
 
-def _check_last_outcome(schedule: Schedule) -> Iterator[Problem]:
-    outcome = rules.last_outcome(schedule)
-    if outcome is None or outcome.state == DriverState.FINISHED:
+def _check_placeholders(schedule: Schedule) -> Iterator[Problem]:
+    # Stored by 0.7.0: the leader accepted misspelled placeholders. The message omits the text, because arguments may be secret.
+    if placeholders.problem(placeholders.arguments_of(schedule.submission)):
+        message = f"the arguments of the schedule {schedule.name} have an invalid placeholder, so its runs do not get their dates"
+        yield Problem("schedule_placeholder", message, "submit the schedule again; the error then names the placeholder")
+
+
+def _check_failure(schedule: Schedule, context: Context) -> Iterator[Problem]:
+    outcome = history.current_failure(schedule, context.now_s)
+    if outcome is None:
         return
     time = format_time(schedule, outcome.scheduled_s)
     rerun = f"run `sparkd schedule run {schedule.name} --for {time}`"
-    if outcome.state == rules.MISSED:
+    if outcome.state == history.MISSED:
         yield Problem("schedule_missed", f"the schedule {schedule.name} has missed its run for {time}", rerun)
     else:
         message = f"the run of the schedule {schedule.name} for {time} has the result {outcome.state}"

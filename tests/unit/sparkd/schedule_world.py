@@ -1,22 +1,26 @@
 """Real masters on an in-memory ensemble, whose schedules run on a simulated clock. The masters run on a background event loop."""
 
 import asyncio
+import contextlib
 import json
 import threading
+import urllib.request
 from dataclasses import replace
 from datetime import datetime, timedelta
 
+import pytest
 from master_harness import alive, settings
 from memory_engine import MemoryEngine, MemoryEnsemble
 from polling import DEADLINE_S
 
 from sparkd import cli
-from sparkd.client import Client, Token, addresses
+from sparkd.client import Client, Refused, Token, addresses
 from sparkd.config import users as users_file
 from sparkd.coordination import records
 from sparkd.coordination.backup import Backup
+from sparkd.coordination.zookeeper import bootstrap
 from sparkd.core import events
-from sparkd.core.features import FETCH, USERS, WORKER_FEATURES
+from sparkd.core.features import BACKFILLS, FETCH, USERS, WORKER_FEATURES
 from sparkd.core.ownership import Role, User
 from sparkd.core.user_tokens import user_key
 from sparkd.core.values import Policy, ProcessReport, WorkerInfo
@@ -40,6 +44,14 @@ def time_of(clock, day=1):
     return datetime.fromisoformat(f"{(FIRST_DAY + timedelta(days=day - 1)).date()}T{clock}Z").isoformat()
 
 
+def rejection(request, status):
+    """Return the message with which the leader rejects a request."""
+    with pytest.raises(Refused) as caught:
+        request()
+    assert caught.value.status == status
+    return str(caught.value)
+
+
 class World:
     """One cluster with a worker. Time starts at 01:00 on day 1, and only `at` makes the leader check its schedules."""
 
@@ -51,7 +63,9 @@ class World:
         self.masters = []
         self.policy = Policy()
         self.changes = {"uploads": UploadSettings(min_free_bytes=0)}
-        self.worker = WorkerInfo("w1", "w1", 1, 8, 8192, features=(*WORKER_FEATURES, FETCH), python="3.11 x86_64 2.36", masters=1)
+        self.worker = WorkerInfo(
+            "w1", "w1", 1, 8, 8192, features=(*WORKER_FEATURES, FETCH, BACKFILLS), python="3.11 x86_64 2.36", masters=1
+        )
         self._sequence = 0
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._serve, daemon=True)
@@ -104,6 +118,15 @@ class World:
 
     def fail_over(self):
         self.stop()
+        self.start()
+
+    @contextlib.contextmanager
+    def losing_schedule_writes(self):
+        """Fail over after the block, as if the leader had died after it stored its drivers but before it stored the schedules."""
+        before = {key: raw for key, raw in self.ensemble.records.items() if key[1].startswith("schedule-")}
+        yield
+        self.stop()
+        self.ensemble.records.update(before)
         self.start()
 
     def set_users(self, *users, removed=()):
@@ -186,7 +209,17 @@ class World:
     def sparkd(self, command, *arguments):
         return cli.run([command, "--masters", self.leader.address().rest, *map(str, arguments)])
 
+    def read_page(self, path):
+        with urllib.request.urlopen(self.leader.address().web_ui + path) as response:  # noqa: S310 The master is on loopback.
+            return response.read().decode()
+
     # The store
+
+    def restore(self, saved, outdated):
+        """Replace the store as `sparkd records import` and the masters' own restore do."""
+        self.stop()
+        self.ensemble.records = bootstrap.adjust_stale_records(saved.raws.items(), saved.made_ms, "restored") if outdated else saved.raws
+        self.start()
 
     def backup(self):
         return Backup(self.ensemble.mark.cluster_id, 1, int(1000 * self.now_s), False, "ZOOKEEPER", dict(self.ensemble.records))

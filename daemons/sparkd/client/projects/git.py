@@ -61,3 +61,12 @@ def list_submodules(top: Path) -> frozenset[Path]:
 def _list_files(directory: Path, *options: str) -> list[str] | None:
     output = _run(directory, "ls-files", "-z", *options)
     return None if output is None else output.split("\0")[:-1]
+
+
+def find_commit(directory: Path) -> str:
+    """Return the checked-out commit, followed by -dirty if the directory has uncommitted changes, or "" outside a repository."""
+    commit = _run(directory, "rev-parse", "--verify", "HEAD")
+    if not commit:
+        return ""
+    is_clean = _run(directory, "--no-optional-locks", "status", "--porcelain", "--untracked-files=normal", "--", ".") == ""
+    return commit if is_clean else f"{commit}-dirty"

@@ -40,13 +40,11 @@ def run(argv: list[str]) -> int:
             dry_run.show(options.kind, submission["properties"], properties.sources, cluster, options.json)
             if options.kind != "command":  # The dry run of a plain command needs no cluster.
                 dry_run.check_size(create_client(options.connection), submission)
-            if options.schedule is not None:
-                submit_schedule.show_dry_run(options)
-            return 0
         submission["properties"] |= submit_defaults.host_marker(properties)
         if options.schedule is not None:
-            return submit_schedule.submit(options, submission, uploads)
-        return _submit(options, submission, uploads, results)
+            deploy = submit_schedule.show_dry_run if options.dry_run else submit_schedule.submit
+            return deploy(options, submission, uploads)
+        return 0 if options.dry_run else _submit(options, submission, uploads, results)
 
 
 def _read_options(argv: list[str]) -> SubmitOptions:
@@ -92,7 +90,7 @@ def _open_uploads(options: SubmitOptions) -> contextlib.AbstractContextManager[U
     """Return the collector of the job's local files, or an empty context if the job uploads nothing."""
     if not (options.directory or options.requirements or options.upload):
         return contextlib.nullcontext()
-    if options.dry_run:
+    if options.dry_run and options.schedule is None:  # A schedule's files are packed, so that the leader can compare their hashes.
         return dry_run.SkippedUploads(create_client(options.connection))
     return Uploads(create_client(options.connection), options.single_copy, lambda text: report(f"sparkd submit: {text}"))
 

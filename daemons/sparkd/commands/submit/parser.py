@@ -188,7 +188,7 @@ def _add_job_options(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument_group("streams and scheduled jobs").add_argument
     about = (
         'create or update the schedule --name, which starts the job at the times of this cron expression, such as "0 2 * * *"; '
-        "needs --timeout. The arguments after -- may contain {scheduled_date} and {scheduled_time}"
+        "needs --timeout. The arguments after -- may contain {scheduled_date}, {scheduled_time} or {scheduled_date-1:%%Y%%m%%d}"
     )
     add("--schedule", metavar="CRON", help=about)
     add("--time-zone", metavar="ZONE", help="time zone of --schedule, such as Europe/Berlin (default: UTC)")
@@ -245,7 +245,7 @@ def _add_submission_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--dry-run",
         action="store_true",
-        help="print the job's Spark properties with the source of each, and check its size; upload and submit nothing",
+        help="print the job's Spark properties with their sources and a schedule's changes, and check its size; upload and submit nothing",
     )
     group.add_argument(
         "--request-id",

@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
 
+from ...client.rest import ClientError
 from ...client.uploads import Uploads
-from ...core.schedules import name_problem
+from ...core.schedules import COMMIT_VARIABLE, name_problem
 from ...core.values import DriverDescription
 from ..common import UsageError, create_client, plain, print_json, report
-from ..schedule import describe_past_occurrences
 from .description import warn
 from .options import SubmitOptions
 
@@ -24,7 +26,8 @@ NO_DISCONNECT_TIMEOUT = (
 def _expression_and_zone(options: SubmitOptions) -> tuple[str, str]:
     from ...schedules import cron
 
-    return cron.normalize(options.schedule or ""), cron.DEFAULT_ZONE if options.time_zone is None else options.time_zone
+    zone = cron.DEFAULT_ZONE if options.time_zone is None else cron.normalize_zone(options.time_zone)
+    return cron.normalize(options.schedule or ""), zone
 
 
 def validate(options: SubmitOptions) -> None:
@@ -52,20 +55,41 @@ def validate(options: SubmitOptions) -> None:
         raise UsageError("--disconnect-timeout must be shorter than --timeout, or a lost run could never be repeated; for example, pass 2m")
 
 
-def show_dry_run(options: SubmitOptions) -> None:
-    """Print the times of the next runs."""
+def show_dry_run(options: SubmitOptions, description: Mapping[str, Any], uploads: Uploads | None) -> int:
+    """Print the times of the next runs, and what the deployment would change."""
     from ...schedules import cron
     from ...schedules.status import NEXT_TIMES
+    from ..schedule_text import describe_changes, with_weekday
 
     expression, zone = _expression_and_zone(options)
     times = [cron.local_time(zone, unix_s).isoformat() for unix_s in cron.next_times(expression, zone, int(time.time()), NEXT_TIMES)]
-    report(f"sparkd submit: The schedule {options.name} would run at {', '.join(times)}.")
+    report(f"sparkd submit: The schedule {options.name} would run on {', '.join(map(with_weekday, times))}.")
+    try:
+        row = _deploy(options, description, uploads)
+    except ClientError as error:
+        report(f"sparkd submit: warning: The schedule was not compared with the stored one: {error}")
+        return 0
+    report(f"sparkd submit: The schedule {options.name} would be {'created' if row['created'] else 'updated'}.")
+    for line in describe_changes(row):
+        report(line)
+    return 0
 
 
-def submit(options: SubmitOptions, description: Mapping[str, object], uploads: Uploads | None) -> int:
-    """Create or update the schedule, and print the times of its next runs."""
+def _deploy(options: SubmitOptions, description: Mapping[str, Any], uploads: Uploads | None) -> dict[str, Any]:
+    """Send the schedule with its project's commit, and return the leader's response. Raises ClientError."""
+    from ...client.projects.git import find_commit
+
+    if options.directory and (commit := find_commit(Path(options.directory))):
+        description = {**description, "environment": {COMMIT_VARIABLE: commit, **description["environment"]}}
     expression, zone = _expression_and_zone(options)
-    row = create_client(options.connection).put_schedule(options.name, expression, description, zone, uploads)
+    return create_client(options.connection).put_schedule(options.name, expression, description, zone, uploads, dry_run=options.dry_run)
+
+
+def submit(options: SubmitOptions, description: Mapping[str, Any], uploads: Uploads | None) -> int:
+    """Create or update the schedule, and print its changes and the times of its next runs."""
+    from ..schedule_text import describe_changes, describe_past_occurrences
+
+    row = _deploy(options, description, uploads)
     if row["warning"]:
         warn(row["warning"])
     if "disconnect_timeout_s" not in options.job_fields:
@@ -74,10 +98,16 @@ def submit(options: SubmitOptions, description: Mapping[str, object], uploads: U
         print_json(row)
         return 0
     print(f"The schedule {options.name} was {'created' if row['created'] else 'updated'}.")
-    if row["state"] == "PAUSED":
-        print(f"It stays paused. To resume it, run: sparkd schedule resume {options.name}")
-    else:
-        print("\n  ".join([f"Next runs ({zone}):", *map(plain, row["next_times"])]))
-    for line in describe_past_occurrences(row):
+    for line in (*describe_changes(row), *_describe_next_runs(row), *describe_past_occurrences(row)):
         print(plain(line))
     return 0
+
+
+def _describe_next_runs(row: Mapping[str, Any]) -> list[str]:
+    from ..schedule_text import with_weekday
+
+    if row["state"] == "PAUSED":
+        return [f"It stays paused. To resume it, run: sparkd schedule resume {row['name']}"]
+    if row["state"] == "BLOCKED":
+        return [f"It stays blocked, because {row['reason']}; {row['problems'][0]['fix']}."]
+    return [f"Next runs ({row['time_zone']}):", *(f"  {with_weekday(next_time)}" for next_time in row["next_times"])]

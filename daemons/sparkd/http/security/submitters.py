@@ -27,7 +27,8 @@ REST = _routes("/v1/submissions/", GET="status/{id}", POST="create kill/{id}") |
     "/sparkd/v1/",
     GET="""jobs drivers drivers/{id} drivers/{id}/files applications workers explain/{id} logs/{id} progress uploads defaults leader state
         schedules schedules/{name}""",
-    POST="drivers dry-run drivers/{id}/kill applications/{id}/kill schedules/{name}/pause schedules/{name}/resume schedules/{name}/runs",
+    POST="""drivers dry-run drivers/{id}/kill applications/{id}/kill
+        schedules/{name}/pause schedules/{name}/resume schedules/{name}/runs schedules/{name}/cancel""",
     PUT="uploads/{digest} schedules/{name}",
     DELETE="schedules/{name}",
 )

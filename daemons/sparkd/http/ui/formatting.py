@@ -64,6 +64,11 @@ def span(ms: int) -> str:
     return f"{seconds} s"
 
 
+def weekday(time: str) -> str:
+    """Return the weekday of a time in RFC 3339 format, such as "Mon". It reveals a wrong weekday number in a cron expression."""
+    return f"{datetime.fromisoformat(time):%a}"
+
+
 def ago(ms: int, now_ms: int) -> str:
     """Format a past time as "now", "12 s ago" or "3 min ago". A future time, caused by clock skew, is "now"."""
     seconds = max(now_ms - ms, 0) // 1000

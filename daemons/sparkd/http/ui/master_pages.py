@@ -36,7 +36,7 @@ from ..log_relay import stderr_tail
 from ..pacing import pacer_of
 from ..progress import ProgressSource, progress_of
 from ..responses import Handler, stored_steps
-from ..schedules import list_statuses
+from ..schedules import list_statuses, visible_settings
 from ..security.access import HISTORY_PATH, identity_of
 from ..security.sessions import Sessions
 from ..steps import Budget, Steps, convert, finish, timed
@@ -307,7 +307,8 @@ class MasterPages:
             schedule = self.daemon.schedules.status(name)
         except NotAlive:
             return self.message(request, HTTPStatus.SERVICE_UNAVAILABLE, "Not the leader", "Schedules are shown only on the leader.")
-        return (yield from self._render(request, "schedule.html.j2", {"schedule": schedule}))
+        settings = visible_settings(cluster.schedules[name], request)
+        return (yield from self._render(request, "schedule.html.j2", {"schedule": schedule, "submission": settings}))
 
     def _detail_page(self, request: web.Request, kind: str, entity_id: str, template: str) -> Steps[web.Response]:
         whole, cluster = self.daemon.cluster(), scope.cluster_of(self.daemon, request)

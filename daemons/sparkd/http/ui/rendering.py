@@ -105,7 +105,10 @@ class Pages:
             lstrip_blocks=True,
         )
         environment.filters.update(
-            {name: getattr(ui_format, name) for name in ("tone", "span", "exact", "iso", "memory", "size", "safe_url", "shorten")}
+            {
+                name: getattr(ui_format, name)
+                for name in ("tone", "span", "exact", "iso", "memory", "size", "safe_url", "shorten", "weekday")
+            }
             | {"exit_words": ui_views.exit_words, "user_of": user_of, "split_options": ui_format.split_options}
         )
         environment.globals.update(

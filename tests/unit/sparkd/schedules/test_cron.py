@@ -1,6 +1,6 @@
 """The occurrences around clock changes and at the ends of months, and the expressions that are rejected."""
 
-from datetime import datetime
+from datetime import date, datetime, timedelta
 
 import pytest
 from hypothesis import given
@@ -106,3 +106,36 @@ def test_a_date_or_time_selects_the_scheduled_time(text, expected):
 def test_an_invalid_time_is_rejected(text):
     with pytest.raises(cron.CronError):
         cron.parse_occurrence("0 2 * * *", BERLIN, text)
+
+
+@pytest.mark.parametrize("expression", ["0 0 2 ? * 2-6", "0 2 ? * 2-6", "0 0 2 ? * 6#3 *", "0 2 ? * 6L *", "0 0 2 * * 2"])
+def test_a_weekday_number_of_quartz_is_explained(expression):
+    with pytest.raises(cron.CronError, match="1 is Sunday"):
+        cron.validate(expression, "UTC", NOW_S)
+
+
+@pytest.mark.parametrize("expression", ["0 0 2 ? * MON-FRI", "0 0 2 1 6 ?", "0 0 2 ? * FRI#3", "0 2 1 * ? 2027"])
+def test_an_expression_of_quartz_without_a_weekday_number_needs_only_five_fields(expression):
+    with pytest.raises(cron.CronError, match="needs five fields"):
+        cron.validate(expression, "UTC", NOW_S)
+
+
+@pytest.mark.parametrize("weekday", ["MON/2", "1/2", "0,1/2"])
+def test_a_step_in_the_weekday_needs_a_range(weekday):
+    with pytest.raises(cron.CronError, match="MON-FRI/2"):
+        cron.validate(f"0 2 * * {weekday}", "UTC", NOW_S)
+
+
+@pytest.mark.parametrize(("weekday", "day"), [("MON-FRI/2", "01-04"), ("FRI#3", "01-15"), ("5L", "01-29")])
+def test_the_weekdays_that_the_errors_suggest_are_valid(weekday, day):
+    cron.validate(f"0 2 * * {weekday}", "UTC", NOW_S)
+    assert cron.next_after(f"0 2 * * {weekday}", "UTC", NOW_S) == seconds(f"2027-{day}T02:00Z")
+
+
+@pytest.mark.parametrize("zone", ["America/Nuuk", "America/Santiago", "America/Havana", BERLIN])
+@pytest.mark.parametrize("expression", ["30 23 * * *", "0 0 * * *", "30 0 * * *", "30 2 * * *"])
+def test_a_daily_expression_gives_each_date_once_through_all_gaps(zone, expression):
+    times = list(cron.between(expression, zone, *cron.parse_period(expression, zone, "2027-01-01..2027-12-31")))
+    days = [cron.date_of(expression, zone, unix_s) for unix_s in times]
+    assert days == [date(2027, 1, 1) + timedelta(days=number) for number in range(365)]
+    assert [cron.parse_occurrence(expression, zone, day.isoformat()) for day in days] == times

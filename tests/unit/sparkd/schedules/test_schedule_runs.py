@@ -5,26 +5,18 @@ from dataclasses import replace
 
 import pytest
 from polling import until
-from schedule_world import JOB, time_of
+from schedule_world import JOB, rejection, time_of
 
-from sparkd.client import Refused
 from sparkd.coordination.api import MasterAddress
 from sparkd.core import events
 from sparkd.core.features import MASTER_FEATURES, SCHEDULES
 from sparkd.core.scheduling.queues import QUEUE_PROPERTY
 from sparkd.core.values import Policy, Queue
 from sparkd.master import schedules as master_schedules
-from sparkd.schedules import rules
+from sparkd.schedules import history
 
 TONIGHT = time_of("02:00")
 SCHEDULE_KEY = ("meta", "schedule-nightly")
-
-
-def rejection(request, status):
-    with pytest.raises(Refused) as caught:
-        request()
-    assert caught.value.status == status
-    return str(caught.value)
 
 
 # Starting
@@ -244,12 +236,15 @@ def test_an_edit_records_a_waiting_occurrence_as_missed(world):
     assert world.history() == [(TONIGHT, "MISSED")] and world.problems() == {"schedule_missed": False}
 
 
-def test_a_failed_run_for_another_date_is_no_problem(world):
+def test_a_failed_run_for_another_date_is_no_problem_after_a_later_success(world):
     world.deploy()
     assert world.client().run_schedule("nightly", "past", "2020-01-01")["warning"] == ""
     world.finish("FAILED")
     assert "future" in world.client().run_schedule("nightly", "future", "2099-01-01")["warning"]
     world.finish("FAILED")
+    assert world.problems() == {"schedule_failed": False}
+    world.at("02:00")
+    world.finish()
     assert world.problems() == {}
 
 
@@ -333,7 +328,7 @@ def test_a_manual_run_repairs_the_last_occurrence_but_older_dates_do_not(world):
     world.deploy()
     world.at("02:00")
     world.finish("FAILED")
-    for day in range(rules.MAX_RESULTS + 1):
+    for day in range(history.RECENT_RESULTS + 1):
         world.client().run_schedule("nightly", f"backfill {day}", time_of("02:00", -day))
         world.finish()
     assert world.problems() == {"schedule_failed": False}
@@ -372,16 +367,51 @@ def test_the_leader_notices_a_step_of_the_clock_at_its_next_check(stopped_world,
     until(lambda: world.history() == [(TONIGHT, "RUNNING")])
 
 
-def test_a_clock_that_was_a_year_ahead_blocks_the_schedule_until_it_is_resumed(world):
+def test_a_clock_that_was_a_year_ahead_blocks_the_schedule_until_it_is_rewound(world):
     world.deploy()
     wrong = time_of("02:00", 366)
     assert world.at("12:00", day=366) == [wrong]
     world.finish()
     assert world.at("02:00", day=2) == [wrong]
     assert world.problems() == {"schedule_blocked": True}
-    world.client().resume_schedule("nightly")
+    assert "--rewind" in rejection(lambda: world.client().resume_schedule("nightly"), 409)
+    assert world.sparkd("schedule", "resume", "nightly", "--rewind") == 0
     assert world.problems() == {}
     assert world.at("02:00", day=3) == [wrong, time_of("02:00", 3)]
     world.finish()
     assert world.at("02:00", day=366) == [wrong, time_of("02:00", 3), wrong]
     assert len(world.drivers()) == 3
+
+
+@pytest.mark.parametrize("cron", ["0 2 * * *", "0 2,14 * * *"])
+def test_a_deployment_repeats_no_run_while_the_clock_is_behind(world, cron, capsys):
+    world.deploy()
+    world.at("02:01")
+    world.finish()
+    world.at("01:00")
+    assert world.sparkd("submit", "--schedule", cron, "--name", "nightly", "--timeout", "3h", "--", "true") == 0
+    assert "It stays blocked" in capsys.readouterr().out
+    assert world.at("02:01") == [TONIGHT] and world.status()["state"] == "ACTIVE"
+    assert len(world.drivers()) == 1
+
+
+def test_a_repeated_request_reports_the_time_that_its_driver_got(world):
+    world.deploy("*/5 * * * *")
+    world.client().pause_schedule("nightly")
+    world.set_clock("01:09")
+    with world.losing_schedule_writes():
+        world.client().run_schedule("nightly", "id")
+    world.set_clock("01:11")
+    assert world.client().run_schedule("nightly", "id")["scheduled_time"] == time_of("01:05")
+    assert [time for time, _ in world.history()] == [time_of("01:05")] and len(world.drivers()) == 1
+
+
+@pytest.mark.parametrize("names", [("frequent", "nightly"), ("nightly", "frequent")])
+def test_a_shared_exclusive_name_goes_to_the_schedule_that_has_waited_longest(world, names):
+    for name in names:
+        world.deploy("*/5 * * * *" if name == "frequent" else "0 2 * * *", name, exclusive="orders")
+    for clock in ("01:49", "01:56", "02:03", "02:10", "02:17"):
+        world.finish()
+        world.at(clock)
+    assert [driver.description.name for driver in world.drivers()].count("nightly") == 1
+    assert len(world.drivers()) == 5

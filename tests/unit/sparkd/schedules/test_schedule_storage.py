@@ -14,7 +14,7 @@ from sparkd.client import Refused, Uploads, addresses, request
 from sparkd.config.supplied_secrets import fingerprints
 from sparkd.coordination import backup, backup_rotation
 from sparkd.coordination.epoch import ClusterIdRecord
-from sparkd.coordination.zookeeper import bootstrap, snapshot
+from sparkd.coordination.zookeeper import snapshot
 from sparkd.core.values import FROM_HOST_PROPERTY, Upload
 from sparkd.http import uploads as http_uploads
 from sparkd.schedules import limits
@@ -37,17 +37,10 @@ def status_of(send):
 # Restores
 
 
-def restore(world, saved, outdated):
-    """Replace the store as `sparkd records import` and the masters' own restore do."""
-    world.stop()
-    world.ensemble.records = bootstrap.adjust_stale_records(saved.raws.items(), saved.made_ms, "restored") if outdated else saved.raws
-    world.start()
-
-
 @pytest.mark.parametrize("action", ["resume", "deploy"])
 def test_a_restored_schedule_starts_nothing_until_a_user_confirms_it(world, action):
     world.deploy()
-    restore(world, world.backup(), outdated=True)
+    world.restore(world.backup(), outdated=True)
     assert world.at("12:00", day=90) == []
     assert world.problems() == {"schedule_blocked": True}
     assert status_of(lambda: world.client().run_schedule("nightly", "id")) == 409
@@ -60,7 +53,7 @@ def test_a_restored_schedule_starts_nothing_until_a_user_confirms_it(world, acti
 def test_a_complete_snapshot_or_an_untouched_backup_starts_the_newest_occurrence(world):
     world.deploy()
     saved = world.backup()
-    restore(world, replace(saved, raws=backup.with_origin(saved)), outdated=False)
+    world.restore(replace(saved, raws=backup.with_origin(saved)), outdated=False)
     assert world.at("12:00", day=90) == [time_of("02:00", 90)]
 
 

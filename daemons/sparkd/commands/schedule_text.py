@@ -1,0 +1,177 @@
+"""Formats the leader's responses about schedules for the command line. No I/O.
+
+A leader of 0.7.0 omits the fields about versions, measurements, failures and backfills, so these are read with a default.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ..core.submitter import user_of
+from ..http.ui.formatting import span, weekday
+from .common import local_time, table
+
+Row = Mapping[str, Any]
+
+
+def with_weekday(time: str) -> str:
+    """Return a time in RFC 3339 format after its weekday."""
+    return f"{weekday(time)} {time}"
+
+
+def user(row: Row) -> str:
+    """Return a schedule's owner, or without separate users its submitter."""
+    return str(row["owner"] or user_of(row["submitted_by"]))
+
+
+def describe_list(rows: Sequence[Row]) -> list[str]:
+    """Return a table of schedules, followed by their notes."""
+    if not rows:
+        return ["no schedules"]
+    head = ("SCHEDULE", "USER", "EXPRESSION", "TIME ZONE", "STATE", "NEXT RUN", "LAST RESULT")
+    cells = [(row["name"], user(row), row["cron"], row["time_zone"], row["state"], _next_time(row), _last_result(row)) for row in rows]
+    lines = table(head, cells).splitlines()
+    for row in rows:
+        lines += _notes(row)
+    return lines
+
+
+def _next_time(row: Row) -> str:
+    return with_weekday(row["next_times"][0]) if row["next_times"] else ""
+
+
+def _last_result(row: Row) -> str:
+    last = row["last_run"]
+    return f"{last['state']} ({last['scheduled_time']})" if last else ""
+
+
+def _notes(row: Row) -> list[str]:
+    """Return a schedule's problems, failures and backfills, and the reason for a wait unless a problem includes it."""
+    notes = [f"{problem['message']}; {problem['fix']}" for problem in row["problems"]]
+    notes += row.get("notes", ())
+    notes += [_describe_backfill(row["name"], backfill) for backfill in row.get("backfills", ())]
+    if row["reason"] and not any(row["reason"] in note for note in notes):
+        verb = "is blocked" if row["state"] == "BLOCKED" else "waits"
+        notes.append(f"the schedule {row['name']} {verb}: {row['reason']}")
+    return notes
+
+
+def _describe_backfill(name: str, backfill: Row) -> str:
+    times = backfill["next_time"] if backfill["queued"] == 1 else f"{backfill['next_time']} to {backfill['last_time']}"
+    progress = f"{backfill['started']} of {backfill['started'] + backfill['queued']} started"
+    origin = f"request {backfill['request']} by {user_of(backfill['submitted_by']) or 'an unnamed client'}"
+    return f"the schedule {name} has {count_runs(backfill['queued'], 'queued ')} for {times} ({progress}, {origin})"
+
+
+def count_runs(count: int, adjective: str = "") -> str:
+    """Return a text such as "1 run" or "3 queued runs"."""
+    return f"{count} {adjective}run{'' if count == 1 else 's'}"
+
+
+def describe_details(row: Row) -> list[str]:
+    """Return a schedule's fields, its submission, its notes and its history."""
+    from ..schedules.submission import format_option
+
+    settings = row.get("settings", {})
+    fields = {
+        "name": row["name"],
+        "state": row["state"],
+        "expression": row["cron"],
+        "time zone": row["time_zone"],
+        "options": "" if settings else " ".join(" ".join(format_option(*option)) for option in row["options"].items()),
+        "version": row.get("version", ""),
+        "owner": row["owner"],
+        "submitted by": row["submitted_by"],
+        "submitted": local_time(row["deployed_ms"]),
+        "next runs": ", ".join(map(with_weekday, row["next_times"])),
+        "last success": local_time(row["last_success_ms"]),
+    }
+    width = max(map(len, fields))
+    lines = [f"{name.ljust(width)}  {value}" for name, value in fields.items() if value]
+    if settings:
+        lines += ["", "Submission:", *(f"  {name}: {text}" for name, text in settings.items())]
+    if notes := _notes(row):
+        lines += ["", *notes]
+    head = ("SCHEDULED TIME", "RESULT", "DRIVER", "ENDED (LOCAL TIME)", "DURATION", "PEAK MEMORY", "VERSION", "NOTE")
+    runs = table(head, [_run_cells(run) for run in row["runs"]]) if row["runs"] else "no runs"
+    return [*lines, "", *runs.splitlines()]
+
+
+def _run_cells(run: Row) -> tuple[str, ...]:
+    duration = "" if run.get("duration_ms") is None else span(run["duration_ms"])
+    ended = local_time(run["ended_ms"])
+    return run["scheduled_time"], run["state"], run["driver_id"], ended, duration, _peaks(run), run.get("version", ""), _remark(run)
+
+
+def _peaks(run: Row) -> str:
+    peaks = []
+    for process in ("driver", "executor"):
+        if peak := run.get(f"{process}_memory"):
+            limit = f" of {peak['limit_mb']}" if peak["limit_mb"] else ""
+            peaks.append(f"{process} {peak['used_mb']}{limit} MiB")
+    return ", ".join(peaks)
+
+
+def _remark(run: Row) -> str:
+    if run["first_missed_time"]:
+        return f"all occurrences since {run['first_missed_time']}"
+    return "started manually" if run["manual"] else ""
+
+
+def is_active(run: Row) -> bool:
+    """Return whether a run's driver has not ended yet."""
+    return bool(run["driver_id"]) and run["ended_ms"] is None and run["state"] != "UNKNOWN"
+
+
+def _describe_active_runs(row: Row) -> list[str]:
+    active = [run["driver_id"] for run in row["runs"] if is_active(run)]
+    return [f"The run {driver_id} continues. To stop it, run: sparkd kill {driver_id}" for driver_id in active]
+
+
+def describe_pause(row: Row) -> list[str]:
+    """Return the result of a pause, with the runs that continue."""
+    lines = [f"The schedule {row['name']} is paused.", *_describe_active_runs(row)]
+    if row.get("backfills"):
+        lines.append(f"Its queued runs still start. To cancel them, run: sparkd schedule cancel {row['name']}")
+    return lines
+
+
+def describe_cancellation(row: Row) -> list[str]:
+    """Return the result of `sparkd schedule cancel`."""
+    return [f"Cancelled {count_runs(row['cancelled'], 'queued ')} of {row['name']}.", *_describe_active_runs(row)]
+
+
+def describe_resumption(row: Row) -> list[str]:
+    """Return the result of a resumption."""
+    lines = [f"The schedule {row['name']} is active. Its next run is on {_next_time(row)}.", *describe_past_occurrences(row)]
+    return [*lines, row["warning"]] if row["warning"] else lines
+
+
+def describe_past_occurrences(row: Row) -> list[str]:
+    """Return what a deployment or a resumption does with the occurrences that have not started."""
+    if row["omitted_time"]:
+        command = f"sparkd schedule run {row['name']} --for {row['omitted_time']}"
+        return [f"Omitted occurrences do not start. To start the newest of them, run: {command}"]
+    return [f"The run for {row['due_time']} is due, and starts as soon as possible."] if row["due_time"] else []
+
+
+def describe_changes(row: Row) -> list[str]:
+    """Return one line for each setting that an update adds, removes or changes."""
+    if row["created"] or "changes" not in row:
+        return []
+    return [f"  {_describe_change(change)}" for change in row["changes"]] or ["  no changes"]
+
+
+def _describe_change(change: Row) -> str:
+    name, before, after = change["name"], change["before"], change["after"]
+    if before is None:
+        return f"added {name}: {after}"
+    if after is None:
+        return f"removed {name}: {before}"
+    return f"changed {name}: a hidden value differs" if before == after else f"changed {name}: {before} -> {after}"
+
+
+def describe_deletion(row: Row) -> list[str]:
+    """Return the result of a deletion."""
+    return [f"The schedule {row['name']} was deleted. An active run continues."]

@@ -1,0 +1,92 @@
+"""Validates and fills the placeholders in a scheduled job's arguments, such as {scheduled_date-1:%Y%m%d}."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping
+from datetime import date, datetime, timedelta
+from difflib import get_close_matches
+from functools import lru_cache
+
+from ..core.values import Json
+
+#: This field of a submission makes a master of 0.7.0 reject the job. That master would pass an offset or a format as plain text.
+FORMATS_FIELD = "date_formats"
+FORMATS_USAGE = "a placeholder's offset or format"
+
+_PLACEHOLDER = re.compile(r"\{scheduled_(?P<kind>date|time)(?P<days>[+-][0-9]{1,3})?(?::(?P<format>[ -z]{1,100}))?\}")
+#: Matches a name in braces, with the start of a shell variable or of a template. A JSON key has quotes, so it never matches.
+_CANDIDATE = re.compile(r"[${]?\{[\s$]{0,9}(?P<name>[A-Za-z][\w.-]{0,40}(?: (?i:date|time))?)(?:(?!\$\{)[^{}]){0,110}\}{0,2}")
+_DIRECTIVE = re.compile(r"%-?(.?)", re.DOTALL)
+_DIRECTIVES = {"date": frozenset("YymdjFGVuwUWaAbB"), "time": frozenset("YymdjFGVuwUWaAbBHMSTz")}
+#: A name is a typo if it is this similar to a placeholder's name. The value admits {schedule_date}, but not {scheduler}.
+_TYPO_SIMILARITY = 0.85
+
+
+def problem(arguments: Iterable[str]) -> str:
+    """Return why a text that is meant as a placeholder is invalid, or ""."""
+    for argument in arguments:
+        for candidate in _CANDIDATE.finditer(argument):
+            if _resembles_placeholder(candidate["name"]) and (why := _candidate_problem(candidate)):
+                return f"the placeholder {candidate[0][:80]} {why}"
+    return ""
+
+
+# The leader checks the arguments whenever it describes a schedule.
+@lru_cache(maxsize=4096)
+def _resembles_placeholder(name: str) -> bool:
+    if re.match(r"(?i)scheduled[_-]", name):
+        return True
+    letters = re.sub(r"[^a-z]", "", name.lower())
+    return bool(get_close_matches(letters, ("scheduleddate", "scheduledtime"), cutoff=_TYPO_SIMILARITY))
+
+
+def _candidate_problem(candidate: re.Match[str]) -> str:
+    placeholder = _PLACEHOLDER.match(candidate[0])
+    if placeholder is None:
+        return "is unknown; use {scheduled_date}, {scheduled_time}, or a form such as {scheduled_date-1:%Y%m%d} for the previous day"
+    return _format_problem(placeholder)
+
+
+def _format_problem(placeholder: re.Match[str]) -> str:
+    if placeholder["format"] is None:
+        return ""
+    directives = set(_DIRECTIVE.findall(placeholder["format"]))
+    supported = _DIRECTIVES[placeholder["kind"]]
+    if not directives or not directives <= supported:
+        return f"has an invalid format; write a format such as %Y%m%d, with these letters after %: {' '.join(sorted(supported))}"
+    return ""
+
+
+def occurs_in(text: str) -> bool:
+    """Return whether a text contains a placeholder."""
+    return _PLACEHOLDER.search(text) is not None
+
+
+def arguments_of(submission: Mapping[str, Json]) -> list[str]:
+    """Return the texts of a submission that may have placeholders."""
+    return [str(argument) for field in ("argv", "arguments") for argument in submission.get(field, ())]
+
+
+def marked(submission: Mapping[str, Json]) -> dict[str, Json]:
+    """Return a submission that has FORMATS_FIELD if, and only if, a placeholder in its arguments has an offset or a format."""
+    arguments = " ".join(arguments_of(submission))
+    has_formats = any(match["days"] or match["format"] for match in _PLACEHOLDER.finditer(arguments))
+    return {**submission, FORMATS_FIELD: True} if has_formats else unmarked(submission)
+
+
+def unmarked(submission: Mapping[str, Json]) -> dict[str, Json]:
+    """Return a submission without FORMATS_FIELD, which is not a part of a driver's description."""
+    return {name: value for name, value in submission.items() if name != FORMATS_FIELD}
+
+
+def fill(arguments: Iterable[str], day: date, moment: datetime) -> tuple[str, ...]:
+    """Return the arguments of the run for a date and a time. An offset counts calendar days, and keeps the time of day."""
+
+    def format_value(placeholder: re.Match[str]) -> str:
+        if _format_problem(placeholder):  # Stored by 0.7.0: the leader accepted any format, and passed it as text.
+            return placeholder[0]
+        value = (day if placeholder["kind"] == "date" else moment) + timedelta(days=int(placeholder["days"] or 0))
+        return value.strftime(placeholder["format"]) if placeholder["format"] else value.isoformat()
+
+    return tuple(_PLACEHOLDER.sub(format_value, argument) for argument in arguments)

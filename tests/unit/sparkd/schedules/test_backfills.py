@@ -1,0 +1,266 @@
+"""Queued runs, the repair of failures, and the history that lists them."""
+
+import json
+import os
+import signal
+import threading
+from dataclasses import replace
+
+import pytest
+from polling import until
+from schedule_world import ADA, OLGA, rejection, time_of
+
+from sparkd.coordination.api import MasterAddress
+from sparkd.core.features import BACKFILLS, MASTER_FEATURES
+from sparkd.schedules import backfills, history
+
+DECEMBER = [f"2026-12-{day:02}" for day in range(1, 11)]
+TEN_DAYS = "2026-12-01..2026-12-10"
+
+
+def queue(world, time="", request_id=None, user=None, **options):
+    return world.client(user).run_schedule("nightly", request_id or os.urandom(8).hex(), time, queue=True, **options)
+
+
+def days(world):
+    return [driver.description.argv[1] for driver in world.drivers()]
+
+
+def drain(world, clock="01:00", day=1, failing=()):
+    """Run all queued runs. The runs for the `failing` dates fail."""
+    while True:
+        world.at(clock, day)
+        active = [driver for driver in world.drivers() if not driver.state.final]
+        if not active:
+            return
+        (driver,) = active
+        world.finish("FAILED" if driver.description.argv[1] in failing else "FINISHED")
+
+
+def failed_days(world):
+    return [run["scheduled_time"][:10] for run in world.status()["failures"]]
+
+
+def test_ten_days_run_once_and_in_order_through_two_failovers_and_a_due_occurrence(world):
+    world.deploy()
+    assert world.sparkd("schedule", "run", "nightly", "--for", TEN_DAYS) == 0
+    world.at("01:00")
+    world.finish()
+    with world.losing_schedule_writes():
+        world.at("01:01")
+    world.at("02:00")
+    world.finish()
+    world.fail_over()
+    drain(world, "02:01")
+    assert days(world) == [*DECEMBER[:2], "2027-01-01", *DECEMBER[2:]]
+    assert [time[:10] for time, _ in world.history()] == days(world)
+    assert world.status()["backfills"] == []
+
+
+def test_a_loop_over_single_days_skips_none(world, capsys):
+    world.deploy()
+    assert [world.sparkd("schedule", "run", "nightly", "--for", day) for day in DECEMBER[:5]] == [0] * 5
+    assert capsys.readouterr().out.split() == [world.drivers()[0].id]
+    world.finish()
+    assert "an earlier run is queued" in rejection(lambda: world.client().run_schedule("nightly", "plain"), 409)
+    drain(world)
+    assert days(world) == DECEMBER[:5]
+
+
+@pytest.mark.parametrize("progress", ["queued", "started", "ended"])
+def test_a_repeated_request_queues_nothing(world, progress):
+    world.deploy()
+    first = queue(world, TEN_DAYS, "id")
+    if progress != "queued":
+        world.at("01:00")
+    if progress == "ended":
+        drain(world)
+    world.fail_over()
+    again = queue(world, TEN_DAYS, "id")
+    assert (again["count"], again["request"], again["scheduled_time"]) == (10, first["request"], first["scheduled_time"])
+    drain(world)
+    assert days(world) == DECEMBER
+
+
+@pytest.mark.parametrize("kind", ["command", "python"])
+def test_arguments_are_appended_to_the_requested_runs_only(world, kind):
+    job = {"kind": "python", "resource": "/job.py", "argv": [], "arguments": ["load", "{scheduled_date}"]} if kind == "python" else {}
+    world.deploy(**job)
+    assert world.sparkd("schedule", "run", "nightly", "--for", "2026-12-01..2026-12-01", "--", "--since", "{scheduled_date-1}", "--") == 0
+    world.at("02:00")
+    drivers = [(*driver.description.argv, *driver.description.arguments) for driver in world.drivers()]
+    assert drivers == [("load", "2026-12-01", "--since", "2026-11-30", "--")]
+    world.finish()
+    world.at("02:00")
+    assert (*world.drivers()[1].description.argv, *world.drivers()[1].description.arguments) == ("load", "2027-01-01")
+
+
+def test_only_the_owner_passes_arguments(stopped_world):
+    world = stopped_world
+    world.set_users(ADA, OLGA)
+    world.start()
+    world.deploy(user=ADA)
+    assert "Only ada" in rejection(lambda: queue(world, user=OLGA, arguments=["-c", "id"]), 403)
+    queue(world, DECEMBER[0], user=ADA, arguments=["--quick"])
+    queue(world, DECEMBER[1], user=OLGA)
+    drain(world)
+    assert [(driver.description.owner, driver.description.submitted_by) for driver in world.drivers()] == [("ada", "ada"), ("ada", "olga")]
+
+
+def test_a_backfill_is_shown_survives_a_pause_and_a_deployment_and_can_be_cancelled(world, capsys):
+    world.deploy()
+    queue(world, TEN_DAYS, arguments=["--password", "hunter2"])
+    other = queue(world, "2026-11-01..2026-11-03")
+    world.client().pause_schedule("nightly")
+    world.deploy(retries=1)
+    world.at("01:00")
+    assert world.sparkd("schedule", "show", "nightly") == 0
+    output = capsys.readouterr().out
+    assert "9 queued runs for 2026-12-02T02:00:00+00:00 to 2026-12-10T02:00:00+00:00 (1 of 10 started" in output
+    assert "--password" in output and "hunter2" not in output
+    assert world.sparkd("schedule", "cancel", "nightly", "--request", other["request"]) == 0
+    assert world.sparkd("schedule", "cancel", "nightly") == 0
+    output = capsys.readouterr().out
+    assert "Cancelled 3 queued runs" in output and "Cancelled 9 queued runs" in output and "sparkd kill" in output
+    world.fail_over()
+    drain(world)
+    assert days(world) == DECEMBER[:1]
+
+
+def test_a_restored_backfill_does_not_run_again(world):
+    world.deploy()
+    queue(world, TEN_DAYS)
+    world.restore(world.backup(), outdated=True)
+    world.at("01:00")
+    assert "were cancelled" in world.client().resume_schedule("nightly")["warning"]
+    drain(world)
+    assert days(world) == []
+
+
+@pytest.mark.parametrize(
+    ("time", "advice"),
+    [
+        ("2026-12-10..2026-12-01", "Write 2026-12-01..2026-12-10"),
+        ("2026-12-30..2027-01-05", "2027-01-01T02:00:00+00:00, which is in the future"),
+        ("2026-12-01T03:00..2026-12-01T04:00", "no occurrence"),
+        ("2026-12-01..", "neither a date"),
+        ("1200-01-01..2026-12-01", f"more than {backfills.MAX_QUEUED_RUNS} runs"),
+    ],
+)
+def test_an_invalid_range_is_rejected(world, time, advice):
+    world.deploy()
+    assert advice in rejection(lambda: queue(world, time), 400)
+    assert world.status()["backfills"] == []
+
+
+def test_the_queue_has_limits(world):
+    world.deploy()
+    assert queue(world, "2024-01-01..2026-09-26")["count"] == backfills.MAX_QUEUED_RUNS
+    assert "1001 queued runs" in rejection(lambda: queue(world, DECEMBER[0]), 409)
+    world.client().cancel_schedule_runs("nightly")
+    assert "shorter arguments" in rejection(lambda: queue(world, TEN_DAYS, arguments=["x" * backfills.MAX_QUEUE_BYTES]), 409)
+
+
+@pytest.mark.parametrize("source", ["election", "worker", "old worker"])
+def test_a_standby_of_the_previous_release_prevents_only_the_new_features(world, source, monkeypatch):
+    features = tuple(feature for feature in MASTER_FEATURES if feature != BACKFILLS)
+    if source == "election":
+        monkeypatch.setattr(world.leader._engine, "masters", lambda: (MasterAddress("old", 7077, features=features),))
+    elif source == "worker":
+        world.register(standby_features={"old:7077": features})
+    else:
+        settings = world.leader.settings
+        monkeypatch.setattr(world.leader, "settings", replace(settings, recovery=replace(settings.recovery, mode="FILESYSTEM")))
+        world.register(masters=2, features=tuple(feature for feature in world.worker.features if feature != BACKFILLS))
+    world.deploy()
+    assert "a backfill" in rejection(lambda: queue(world, TEN_DAYS), 409)
+    assert "arguments" in rejection(lambda: queue(world, arguments=["x"]), 409)
+    assert "offset or format" in rejection(lambda: world.deploy(argv=["load", "{scheduled_date-1}"]), 409)
+    driver_id = queue(world)["id"]
+    assert driver_id in rejection(lambda: queue(world), 409)
+
+
+# Failures
+
+
+def test_a_failed_night_stays_a_note_until_it_is_repaired(world, capsys):
+    world.deploy()
+    drain(world, "02:00", failing=["2027-01-01"])
+    assert world.sparkd("check", "--schedule", "nightly") == 1
+    for day in range(2, history.RECENT_RESULTS + 5):
+        drain(world, "02:00", day)
+    capsys.readouterr()
+    assert world.sparkd("check", "--schedule", "nightly") == 0
+    assert f"no successful run for {time_of('02:00')} (FAILED)" in capsys.readouterr().err
+    assert len(world.history()) == history.RECENT_RESULTS + 1
+    assert "No successful run for" in world.read_page("/") and time_of("02:00") in world.read_page("/schedule/?name=nightly")
+
+    assert world.sparkd("schedule", "run", "nightly", "--failed") == 0
+    drain(world, "03:00", history.RECENT_RESULTS + 4)
+    assert days(world)[-1] == "2027-01-01"
+    assert world.status()["notes"] == [] and failed_days(world) == []
+
+
+def test_failed_selects_the_failed_and_missed_days_of_a_range_once(world):
+    world.deploy()
+    drain(world, "02:00", failing=["2027-01-01"])
+    drain(world, "02:00", 2)
+    drain(world, "02:00", 8)  # The days 3 to 7 are missed.
+    queue(world, "2027-01-05")
+    drain(world, "03:00", 8)
+    assert queue(world, "2027-01-02..2027-01-06", failed=True)["count"] == 3
+    assert queue(world, "2027-01-02..2027-01-06", failed=True)["count"] == 0
+    drain(world, "03:00", 8, failing=["2027-01-04"])
+    assert days(world)[3:] == ["2027-01-05", "2027-01-03", "2027-01-04", "2027-01-06"]
+    assert failed_days(world) == ["2027-01-01", "2027-01-04", "2027-01-07"]
+    queue(world, failed=True)
+    drain(world, "03:00", 8)
+    assert failed_days(world) == [] and len(days(world)) == 10
+
+
+def test_failed_warns_about_failures_that_the_history_has_dropped(world, monkeypatch):
+    monkeypatch.setattr(history, "RECENT_RESULTS", 2)
+    monkeypatch.setattr(history, "MAX_RESULTS", 6)
+    world.deploy()
+    queue(world, TEN_DAYS)
+    drain(world, failing=DECEMBER)
+    assert failed_days(world) == DECEMBER[4:]
+    assert queue(world, "2026-12-05..2026-12-06", failed=True)["warning"] == ""
+    assert "dropped failures up to 2026-12-04" in queue(world, failed=True)["warning"]
+
+
+# Waiting
+
+
+def in_background(work):
+    thread = threading.Thread(target=work)
+    thread.start()
+    return thread
+
+
+@pytest.mark.parametrize("failing", [[], ["2026-12-02"]])
+def test_wait_succeeds_only_if_all_runs_do(world, failing, capsys):
+    world.deploy()
+    leader = in_background(lambda: (until(lambda: world.status()["backfills"]), drain(world, failing=failing)))
+    assert world.sparkd("schedule", "run", "nightly", "--for", "2026-12-01..2026-12-03", "--wait", "--json") == len(failing)
+    leader.join()
+    runs = json.loads(capsys.readouterr().out)["runs"]
+    assert [run["scheduled_time"][:10] for run in runs if run["state"] == "FAILED"] == failing and len(runs) == 3
+
+
+def test_wait_fails_after_a_cancellation(world, capsys):
+    world.deploy()
+    colleague = in_background(lambda: until(lambda: world.client().cancel_schedule_runs("nightly")["cancelled"]))
+    assert world.sparkd("schedule", "run", "nightly", "--for", TEN_DAYS, "--wait") == 1
+    colleague.join()
+    assert "no result for 10 runs" in capsys.readouterr().err
+
+
+def test_a_signal_cancels_a_followed_run_that_is_still_queued(world):
+    world.deploy()
+    queue(world, DECEMBER[0])
+    user = in_background(lambda: (until(lambda: world.status()["backfills"]), os.kill(os.getpid(), signal.SIGTERM)))
+    assert world.sparkd("schedule", "run", "nightly", "--for", DECEMBER[1], "--follow") == 128 + signal.SIGTERM
+    user.join()
+    drain(world)
+    assert days(world) == DECEMBER[:1]

@@ -1,0 +1,83 @@
+"""The dates in a scheduled job's arguments."""
+
+from dataclasses import replace
+from datetime import date
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+from schedule_world import JOB
+
+from sparkd.core import events
+from sparkd.http.descriptions import BadDescription, parse_description
+from sparkd.schedules import cron, placeholders
+
+DAY = date(2027, 3, 29)  # The day after the clocks went forward.
+MOMENT = cron.local_time("Europe/Berlin", 1806274800)
+
+
+@pytest.mark.parametrize(
+    ("argument", "expected"),
+    [
+        ("{scheduled_date}", "2027-03-29"),
+        ("day={scheduled_date-1:%Y%m%d}/x", "day=20270328/x"),
+        ("{scheduled_date-29}..{scheduled_date+3}", "2027-02-28..2027-04-01"),
+        ("{scheduled_date:year=%Y/month=%-m}", "year=2027/month=3"),
+        ("{scheduled_time}", "2027-03-29T01:00:00+02:00"),
+        ("{scheduled_time-1}", "2027-03-28T01:00:00+01:00"),
+        ("{scheduled_time:%F %H:%M}", "2027-03-29 01:00"),
+        ('{"scheduled_date":"{scheduled_date}"}', '{"scheduled_date":"2027-03-29"}'),
+        ('{"a":{"day":{scheduled_date:%Y%m%d}}}', '{"a":{"day":20270329}}'),
+    ],
+)
+def test_a_placeholder_is_filled(argument, expected):
+    assert placeholders.problem([argument]) == ""
+    assert placeholders.fill([argument], DAY, MOMENT) == (expected,)
+
+
+@pytest.mark.parametrize(
+    "argument", ['{"scheduled": true}', '{ "scheduled_date": 1 }', "{scheduler}", "{schedule: daily}", "${SPARKD_SCHEDULED_DATE}", "{}"]
+)
+def test_other_braces_stay_text(argument):
+    assert placeholders.problem([argument]) == ""
+    assert placeholders.fill([argument], DAY, MOMENT) == (argument,)
+
+
+@pytest.mark.parametrize(
+    "argument",
+    [
+        *("{{ scheduled_date }}", "{{scheduled_date}}", "${scheduled_date}", "{ scheduled_date }", "{scheduled_date", "{$scheduled_date}"),
+        *("{SCHEDULED_DATE}", "{scheduledDate}", "{scheduled-date}", "{scheduled date}", "{scheduled.date}", "{scheduled_day}"),
+        *("{schedule_date}", "{sheduled_date-1}", "{scheduled_date - 1}", "{scheduled_date-1d}", "{scheduled_date-1000}"),
+        *("{scheduled_date:yyyyMMdd}", "{scheduled_date:%Y%M%d}", "{scheduled_date:}", "{scheduled_time:%s}", "{scheduled_date:%Y%}"),
+        *("{a}{scheduled_day}", "{scheduled_date}{{scheduled_date}}", "{day: ${scheduled_date}}"),
+    ],
+)
+def test_a_near_miss_is_rejected(argument):
+    assert "the placeholder" in placeholders.problem(["load", argument])
+
+
+@given(st.lists(st.sampled_from(["{", "}", "$", " ", "scheduled_date", "-1", ":", "%Y", "%", "a", '"']), max_size=12))
+def test_no_accepted_argument_keeps_the_start_of_a_placeholder(parts):
+    argument = "".join(parts)
+    if not placeholders.problem([argument]):
+        assert "{scheduled_date" not in placeholders.fill([argument], DAY, MOMENT)[0]
+
+
+def test_a_master_that_knows_no_formats_rejects_the_stored_job(world):
+    world.deploy(argv=["load", "{scheduled_date-1:%Y%m%d}"])
+    world.at("02:00")
+    assert world.drivers()[0].description.argv == ("load", "20261231")
+    with pytest.raises(BadDescription):
+        parse_description(dict(world.leader.cluster().schedules["nightly"].submission))
+    world.deploy()
+    assert parse_description(dict(world.leader.cluster().schedules["nightly"].submission)).argv == tuple(JOB["argv"])
+
+
+def test_a_stored_near_miss_keeps_running_and_fails_the_schedules_check(world):
+    world.deploy()
+    stored = replace(world.leader.cluster().schedules["nightly"], submission=JOB | {"argv": ["load", "{scheduled_date:yyyy}"]})
+    world.post(events.ChangeSchedule("nightly", stored))
+    world.at("02:00")
+    assert world.drivers()[0].description.argv == ("load", "{scheduled_date:yyyy}")
+    assert world.problems() == {"schedule_placeholder": False}
