@@ -33,7 +33,7 @@
   tasks:
     - name: Verify the services, the drivers and the credentials
       ansible.builtin.include_tasks: tasks/step.yml
-      loop: [nothing_restarted, users_changed, revoke_host_tokens]
+      loop: [nothing_restarted, users_changed, carol_manages_alice, revoke_host_tokens]
 
 - name: Retire the shared secret
   hosts: localhost

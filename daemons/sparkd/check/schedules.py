@@ -24,7 +24,8 @@ def schedule_problems(name: str, schedules: Sequence[Row]) -> list[Problem]:
     for schedule in schedules:
         if schedule["name"] == name:
             return [_parse(problem) for problem in schedule["problems"]]
-    return [Problem("schedule_absent", "", f"the schedule {name} does not exist", "create it with `sparkd submit --schedule`")]
+    fix = "create it with `sparkd submit --schedule`, or add its owner to your `manages` in spark_web_users"
+    return [Problem("schedule_absent", "", f"the schedule {name} does not exist, or belongs to another user", fix)]
 
 
 def _parse(problem: Row) -> Problem:

@@ -7,6 +7,8 @@ A line has one of these forms:
     NAME:HASH:ROLE:SALT                             a viewer on a cluster with separate users
     NAME::removed                                   a removed user, whose work the leader kills
 
+An entry manages=NAME in GRANTS lets the user operate the work of NAME.
+
 A missing line never kills work, because one master's file can be older than another's.
 """
 
@@ -25,6 +27,8 @@ from .files import FILE_LIMIT, FileProblem, private
 log = logging.getLogger(__name__)
 
 REMOVED = "::removed"
+#: This prefix replaces a separate field, which masters of 0.7.0 would read as a part of SECRET. They ignore an unknown grant.
+_MANAGES = "manages="
 _HASH = r"\$2[aby]\$(?:0[4-9]|[12][0-9]|3[01])\$[./A-Za-z0-9]{53}"
 _LINE = re.compile(rf"([^:]+):({_HASH}|):({'|'.join(Role)})(?::([^:]+):([^:]*):([^:]*):(.+)|:([0-9a-f]+))?")
 
@@ -66,7 +70,9 @@ def parse(text: str) -> UserList:
             continue
         if match := _LINE.fullmatch(each):
             name, hashed, role, account, queues, grants, secret, salt = match.groups("")
-            users[name] = User(name, Role(role), hashed, account, secret, _items(queues), _items(grants), salt)
+            services = tuple(grant for grant in _items(grants) if not grant.startswith(_MANAGES))
+            manages = tuple(grant.removeprefix(_MANAGES) for grant in _items(grants) if grant.startswith(_MANAGES))
+            users[name] = User(name, Role(role), hashed, account, secret, _items(queues), services, salt, manages)
         elif each.endswith(REMOVED) and each.count(":") == 2:
             removed.add(each.removesuffix(REMOVED))
         else:
@@ -76,7 +82,8 @@ def parse(text: str) -> UserList:
 
 def line(user: User) -> str:
     """Return a user's line, without the line break."""
-    work = (user.account, ",".join(user.queues), ",".join(user.grants), user.secret) if user.secret else ()
+    grants = (*user.grants, *(_MANAGES + name for name in user.manages))
+    work = (user.account, ",".join(user.queues), ",".join(grants), user.secret) if user.secret else ()
     return ":".join((user.name, user.password_hash, user.role, *(work or filter(None, [user.salt]))))
 
 

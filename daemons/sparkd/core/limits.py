@@ -1,7 +1,7 @@
 """Decides whether the queue and the store have capacity for a new driver or application.
 
-Only new drivers and new applications are ever rejected. State changes, kills and workers are always stored, so the store can exceed its
-limit by the growth of existing records, and a store that is above the limit keeps working.
+Only new drivers and new applications are rejected here, and schedules/limits.py limits the schedules. State changes, kills and workers are
+always stored, so the store can exceed its limit by the growth of existing records, and a store that is above the limit keeps working.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from dataclasses import replace
 from .codec import encode
 from .effects import Write
 from .entities import Application, Driver
+from .schedules import Schedule
 from .state import ClusterState
 from .submitter import user_of_driver
 from .usage import HEADER_BYTES, Category
@@ -52,7 +53,7 @@ def admit_driver(cluster: ClusterState, driver: Driver, now: Now) -> str:
     limit = policy.max_store_bytes - _unused_reserve(cluster)
     if cluster.usage.total + LARGEST_RECORD <= limit:
         return ""
-    size = _size(driver)
+    size = record_size(driver)
     return "" if _evict_history(cluster, limit - size, now) else _store_full(cluster, "driver", size)
 
 
@@ -61,7 +62,7 @@ def admit_application(cluster: ClusterState, application: Application, now: Now)
     limit = cluster.policy.max_store_bytes
     if cluster.usage.total + LARGEST_RECORD <= limit:
         return ""
-    size = _size(application)
+    size = record_size(application)
     return (
         "" if size <= _unused_reserve(cluster) or _evict_history(cluster, limit - size, now) else _store_full(cluster, "application", size)
     )
@@ -71,16 +72,19 @@ def _unused_reserve(cluster: ClusterState) -> int:
     return max(0, int(cluster.policy.max_store_bytes * APPLICATIONS_SHARE) - cluster.usage.by_category[Category.APPLICATIONS])
 
 
-def _size(entity: Driver | Application) -> int:
+def record_size(entity: Driver | Application | Schedule) -> int:
+    """Return the bytes that an entity takes in the store."""
     return len(Write("", "", encode(entity)).body()) + HEADER_BYTES
 
 
 def _store_full(cluster: ClusterState, what: str, size: int) -> str:
     reserve = f", of which {APPLICATIONS_SHARE:.1%} are reserved for applications" if what == "driver" else ""
+    schedule_bytes = sum(cluster.usage.size("meta", schedule.id) for schedule in cluster.schedules.values())
+    schedules = f" Schedules take {schedule_bytes} bytes, which only `sparkd schedule delete` frees." if schedule_bytes else ""
     return (
         f"The state store is full: its records take {cluster.usage.total} bytes, this {what} needs {size}, and {MAX_STORE_BYTES_KEY} is "
         f"{cluster.policy.max_store_bytes} bytes{reserve}. Submit again after other work has finished, kill queued drivers, or raise the "
-        "limit together with ZooKeeper's heap."
+        f"limit together with ZooKeeper's heap.{schedules}"
     )
 
 
@@ -118,7 +122,7 @@ def _drop_command_line(cluster: ClusterState, driver: Driver) -> int:
     old = driver.description
     driver.description = replace(old, argv=old.argv[:1], arguments=(), java_options=(), class_path=(), library_path=(), outputs=())
     cluster.touch("driver", driver.id)
-    return _size(driver)
+    return record_size(driver)
 
 
 def _eviction_order(cluster: ClusterState) -> Iterator[tuple[int, str, str]]:

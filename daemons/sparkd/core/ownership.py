@@ -46,6 +46,10 @@ class Client(Protocol):
     def role(self) -> Role:
         """The client's role."""
 
+    @property
+    def manages(self) -> tuple[str, ...]:
+        """The names of the users whose work the client may read and operate as a submitter."""
+
 
 @dataclass(frozen=True, slots=True)
 class User:
@@ -59,6 +63,7 @@ class User:
     queues: tuple[str, ...] = ()
     grants: tuple[str, ...] = ()
     salt: str = ""  # With separate users, this distinguishes a viewer's credentials from those of a removed user with the same name.
+    manages: tuple[str, ...] = ()
 
 
 def may_administer(client: Client) -> bool:
@@ -78,11 +83,16 @@ def may_read_all(client: Client) -> bool:
 
 def may_read(client: Client, owner: str) -> bool:
     """Return whether a client may see work that belongs to `owner`, with its logs and its web UI."""
-    return may_read_all(client) or _owns(client, owner)
+    return may_read_all(client) or may_operate(client, owner)
+
+
+def may_operate(client: Client, owner: str) -> bool:
+    """Return whether a client may kill work that belongs to `owner`, and run, pause and resume that user's schedules."""
+    return may_change(client, owner) or _manages(client, owner)
 
 
 def may_change(client: Client, owner: str) -> bool:
-    """Return whether a client may kill or resize work that belongs to `owner`, and see its arguments and settings."""
+    """Return whether a client may change or delete work that belongs to `owner`, and read its arguments, settings and files."""
     return may_administer(client) or _owns(client, owner)
 
 
@@ -93,6 +103,10 @@ def may_read_history(client: Client, user: User | None) -> bool:
 
 def _owns(client: Client, owner: str) -> bool:
     return client.role is Role.SUBMITTER and bool(owner) and client.name == owner
+
+
+def _manages(client: Client, owner: str) -> bool:
+    return client.role is Role.SUBMITTER and bool(owner) and owner in client.manages
 
 
 def queue_for(user: User, chosen: str) -> str | None:

@@ -59,7 +59,7 @@ class Schedule:
     python: str = ""
     owner: str = ""
     owner_key: str = ""
-    removed_owner: str = ""
+    removed_owner: str = ""  # Stored by 0.7.0 or earlier: the leader now deletes such a schedule.
     submitted_by: str = ""
     deployed_ms: int = 0
     restored_ms: int | None = None

@@ -7,6 +7,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
+from operator import attrgetter
 from typing import TypeVar
 
 from . import ownership
@@ -24,7 +25,7 @@ _WORD = re.compile(r"[^\s,;:()`.](?:[^\s,;:()`]*[^\s,;:()`.])?")
 
 
 def visible(cluster: Cluster, client: ownership.Client) -> Cluster:
-    """Return the cluster itself if the client may read all work, and otherwise a view with only the client's work."""
+    """Return the cluster itself if the client may read all work, and otherwise a view with its own and its managed users' work."""
     return cluster if ownership.may_read_all(client) else _OwnWork(cluster, client)
 
 
@@ -51,8 +52,11 @@ class _OwnWork(Cluster):
 
     @property
     def drivers(self) -> Mapping[str, Driver]:
-        name = self._client.name
-        return self._all.drivers_owned_by(name) if ownership.may_read(self._client, name) else {}
+        owners = {name for name in (self._client.name, *self._client.manages) if ownership.may_read(self._client, name)}
+        if len(owners) == 1:
+            return self._all.drivers_owned_by(*owners)
+        drivers = [driver for owner in owners for driver in self._all.drivers_owned_by(owner).values()]
+        return {driver.id: driver for driver in sorted(drivers, key=attrgetter("number"))}  # Paging relies on the submission order.
 
     @property
     def completed_drivers(self) -> Mapping[str, Driver]:

@@ -98,11 +98,12 @@ def _summary_drivers(cluster: Cluster) -> list[Driver]:
 
     If there are more than SUMMARY_ROWS, drivers that are assigned to workers are selected first, then the oldest remaining drivers.
     """
-    if len(cluster.drivers) <= SUMMARY_ROWS:
-        return list(cluster.drivers.values())
-    running = (ref.owner for worker in cluster.workers.values() for ref in worker.occupied if ref.owner in cluster.drivers)
-    ids = dict.fromkeys((*islice(running, SUMMARY_ROWS), *islice(cluster.drivers, SUMMARY_ROWS)))
-    return [cluster.drivers[driver_id] for driver_id in islice(ids, SUMMARY_ROWS)]
+    drivers = cluster.drivers  # A client's view builds this mapping on each access.
+    if len(drivers) <= SUMMARY_ROWS:
+        return list(drivers.values())
+    running = (ref.owner for worker in cluster.workers.values() for ref in worker.occupied if ref.owner in drivers)
+    ids = dict.fromkeys((*islice(running, SUMMARY_ROWS), *islice(drivers, SUMMARY_ROWS)))
+    return [drivers[driver_id] for driver_id in islice(ids, SUMMARY_ROWS)]
 
 
 class StateCache:

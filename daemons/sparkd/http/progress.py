@@ -164,7 +164,8 @@ def _find_applications(cluster: Cluster, ids: Sequence[str]) -> dict[str, Applic
     """Return the active application for each id that has one. For an active driver, this is its newest application."""
     active = cluster.applications
     applications = {job_id: active[job_id] for job_id in ids if job_id in active}
-    driver_ids = {job_id for job_id in ids if job_id in cluster.drivers}
+    drivers = cluster.drivers  # A client's view builds this mapping on each access.
+    driver_ids = {job_id for job_id in ids if job_id in drivers}
     started = [application for application in active.values() if application.description.driver_id in driver_ids]
     for application in sorted(started, key=lambda application: application.number):
         applications[application.description.driver_id] = application

@@ -59,8 +59,10 @@ class ScheduleRoutes:
         """Return the name in the request's path, if that schedule exists and the client has the permission."""
         name = request.match_info["name"]
         schedule = self._cluster().schedules.get(name)
-        if schedule is None or not may(identity_of(request), schedule.owner):
+        if schedule is None or not ownership.may_read(identity_of(request), schedule.owner):
             raise ScheduleError.unknown(name)
+        if not may(identity_of(request), schedule.owner):
+            raise ScheduleError(403, f"The schedule {name} belongs to {schedule.owner}. Only its owner and operators may change it.")
         return name
 
     def list(self, request: web.Request) -> Steps[web.Response]:
@@ -118,14 +120,14 @@ class ScheduleRoutes:
         """Pause a schedule."""
         await self._read_body(request, set(), True)
         with _audited("schedule_pause", request, stores=True):
-            status = await self._daemon.schedules.pause(self._name(request, ownership.may_change))
+            status = await self._daemon.schedules.pause(self._name(request, ownership.may_operate))
         return json_response(dataclasses.asdict(status))
 
     async def resume(self, request: web.Request) -> web.Response:
         """Resume a paused or blocked schedule."""
         await self._read_body(request, set(), True)
         with _audited("schedule_resume", request, stores=True):
-            name = self._name(request, ownership.may_change)
+            name = self._name(request, ownership.may_operate)
             change = await self._daemon.schedules.resume(name, ownership.may_administer(identity_of(request)))
         return json_response(_describe_change(change))
 
@@ -142,7 +144,7 @@ class ScheduleRoutes:
         body = await self._read_body(request, {"for", "request_id"}, True)
         request_id = _text(body, "request_id", "") or secrets.token_hex(16)
         with _audited("schedule_run", request, stores=True):
-            name = self._name(request, ownership.may_change)
+            name = self._name(request, ownership.may_operate)
             answer, scheduled_time = await self._daemon.schedules.run(name, _text(body, "for", ""), request_id)
             if not answer.ok:
                 raise ScheduleError(429 if answer.full else 409, answer.message)

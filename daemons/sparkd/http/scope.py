@@ -28,6 +28,12 @@ def cluster_of(daemon: MasterInterface, request: web.Request) -> Cluster | None:
     return None if cluster is None else visibility.visible(cluster, identity_of(request))
 
 
+def only_manages(request: web.Request, owner: str) -> bool:
+    """Return whether the client may operate the work of `owner`, but may not read its arguments and settings."""
+    client = identity_of(request)
+    return ownership.may_operate(client, owner) and not ownership.may_change(client, owner)
+
+
 def owner_of(daemon: MasterInterface, request: web.Request) -> str:
     """Return the owner of the client's submissions and uploads, or "" on a cluster without separate users."""
     if not daemon.settings.separate_users:
@@ -64,7 +70,7 @@ def _denied(daemon: MasterInterface, request: web.Request, kind: str, entity_id:
     if cluster is None:
         raise NotAlive(daemon.status(), daemon.leader())
     found = cluster.driver(entity_id) if kind == "Driver" else cluster.application(entity_id)
-    if found is not None and ownership.may_change(client, found.description.owner):
+    if found is not None and ownership.may_operate(client, found.description.owner):
         return None
     why = f"{kind} {entity_id[:200]} does not exist, or belongs to another user."
     audit.record("kill", entity_id[:200], "rejected", why)

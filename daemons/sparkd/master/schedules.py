@@ -126,7 +126,11 @@ class Schedules:
         context = self._context()
         schedule = self._get(name, context)
         if self._owner_was_removed(schedule):
-            schedule = rules.erase(schedule)
+            self._master.post(ev.ChangeSchedule(name, None))
+            await self._master.barrier()
+            why = f"its owner {schedule.owner or schedule.removed_owner} was removed"
+            audit.record("schedule_delete", name, "accepted", why, audit.Actor(source=f"schedule {name}"))
+            return
         self._store(schedule, context)
         scheduled_s = rules.due(schedule, context)
         delay = self._delays.get(name)
@@ -140,6 +144,8 @@ class Schedules:
         self._store(self._get(name, context), context)
 
     def _owner_was_removed(self, schedule: Schedule) -> bool:
+        if schedule.removed_owner:
+            return True
         owners = self._master.owners
         # The user `shared` is only ever disabled, and its schedules continue when it is enabled again.
         return owners is not None and schedule.owner != SHARED_USER and schedule.owner in owners.current().removed
@@ -172,7 +178,9 @@ class Schedules:
         previous = cluster.schedules.get(requested.name)
         if previous and not previous.removed_owner and context.users is not None and runs_as(previous.owner) != requested.owner:
             raise ScheduleError(409, NAME_TAKEN.format(requested.name))
-        if why := limits.problem(requested, cluster.schedules, settings.uploads, share_of(settings.uploads)):
+        if why := limits.problem(
+            requested, cluster.schedules, settings.uploads, share_of(settings.uploads), cluster.policy.max_store_bytes
+        ):
             raise ScheduleError(409, why)
         run = rules.describe_run(requested, parse_description(dict(requested.submission)), context.now_s, context)
         answer = self._master.check_submission(run)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping
 
+from ..core.limits import MAX_STORE_BYTES_KEY, record_size
 from ..core.schedules import Schedule
 from ..core.uploads import size_text
 from ..settings import UploadSettings
@@ -15,6 +16,10 @@ MAX_SUBMISSION_BYTES = 64 * 1024
 MAX_FILES = 2000
 #: The files of schedules never expire, so they may fill only this fraction of the store and of each user's share.
 PINNED_SHARE = 0.5
+#: The leader never evicts a schedule's record, so schedules may fill only this fraction of the state store. Their runs need the rest.
+STATE_SHARE = 0.5
+#: Bytes by which a record may grow after the deployment: about 9 KiB of results, a backfill, and undelivered notifications.
+GROWTH_RESERVE_BYTES = 16 * 1024
 
 
 def pinned_files(schedules: Iterable[Schedule]) -> dict[str, int]:
@@ -25,14 +30,15 @@ def pinned_files(schedules: Iterable[Schedule]) -> dict[str, int]:
     return files
 
 
-def problem(schedule: Schedule, existing: Mapping[str, Schedule], store: UploadSettings, user_share_bytes: int) -> str:
-    """Return which limit a new or updated schedule would exceed, or ""."""
-    size = len(json.dumps(schedule.submission))
-    if size > MAX_SUBMISSION_BYTES:
-        return f"The submission has {size} bytes, but a schedule may have {MAX_SUBMISSION_BYTES}. Put large arguments in a file."
+def problem(schedule: Schedule, existing: Mapping[str, Schedule], store: UploadSettings, user_share_bytes: int, state_bytes: int) -> str:
+    """Return which limit a new or updated schedule would exceed, or "". `state_bytes` is the limit of the state store."""
+    if why := _submission_problem(schedule):
+        return why
     schedules = {**existing, schedule.name: schedule}.values()
     if len(schedules) > MAX_SCHEDULES:
         return f"The cluster already has {MAX_SCHEDULES} schedules, which is the limit. Delete a schedule with `sparkd schedule delete`."
+    if why := _state_problem(schedule, existing, state_bytes):
+        return why
     files = pinned_files(schedules)
     if len(files) > MAX_FILES:
         return f"All schedules together may have {MAX_FILES} uploads. Put the files in a directory, and pass it as --working-dir."
@@ -42,6 +48,41 @@ def problem(schedule: Schedule, existing: Mapping[str, Schedule], store: UploadS
         return ""
     owned_files = pinned_files(other for other in schedules if other.owner == schedule.owner)
     return _size_problem(f"{schedule.owner}'s schedules", owned_files, user_share_bytes)
+
+
+def _submission_problem(schedule: Schedule) -> str:
+    size = len(json.dumps(schedule.submission))
+    if size <= MAX_SUBMISSION_BYTES:
+        return ""
+    excess = f"The submission has {size} bytes, but a schedule may have {MAX_SUBMISSION_BYTES}."
+    list_bytes = len(json.dumps(schedule.submission.get("uploads", [])))
+    if list_bytes > size - list_bytes:
+        advice = "Put the files in a directory, and pass it as --working-dir."
+        return f"{excess} The list of its {len(schedule.uploads)} uploads takes {list_bytes} bytes. {advice}"
+    return f"{excess} Put large arguments in a file."
+
+
+def reserved_bytes(schedule: Schedule) -> int:
+    """Return a schedule's space in the state store: its record without the history, and the reserve for growth.
+
+    The result does not change when the schedule runs, so runs never cause the rejection of a deployment.
+    """
+    deployed = Schedule(schedule.name, schedule.cron, schedule.time_zone, schedule.submission, uploads=schedule.uploads)
+    return record_size(deployed) + GROWTH_RESERVE_BYTES
+
+
+def _state_problem(schedule: Schedule, existing: Mapping[str, Schedule], state_bytes: int) -> str:
+    size, previous = reserved_bytes(schedule), existing.get(schedule.name)
+    if previous is not None and size <= reserved_bytes(previous):
+        return ""  # A user must be able to update and shrink a schedule after the limit was lowered.
+    others = sum(reserved_bytes(other) for other in existing.values() if other.name != schedule.name)
+    limit = int(state_bytes * STATE_SHARE)
+    if size + others <= limit:
+        return ""
+    return (
+        f"This schedule needs {size} bytes of the state store, the other schedules need {others}, and all schedules may have {limit}. "
+        f"Delete a schedule with `sparkd schedule delete`, or raise {MAX_STORE_BYTES_KEY} together with ZooKeeper's heap."
+    )
 
 
 def _size_problem(subject: str, files: Mapping[str, int], capacity: int) -> str:

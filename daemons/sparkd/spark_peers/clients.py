@@ -18,7 +18,7 @@ from dataclasses import replace
 
 from .. import audit
 from ..core.drivers import NO_SUCH_DRIVER
-from ..core.ownership import may_change, may_read
+from ..core.ownership import may_operate, may_read
 from ..core.requests import RequestIndex
 from ..core.states import DriverState, MasterStatus
 from ..core.submitter import claimed_user, submitter
@@ -159,7 +159,7 @@ class Clients:
             return sm.KillDriverResponse(self._me(), message.driver_id, False, DISCONNECTED)
         cluster = self._port.in_memory()
         driver = cluster.drivers.get(message.driver_id) if cluster is not None else None
-        if driver is not None and peer is not None and peer.user is not None and not may_change(peer.user, driver.description.owner):
+        if driver is not None and peer is not None and peer.user is not None and not may_operate(peer.user, driver.description.owner):
             audit.record("kill", driver.id, "rejected", "the driver belongs to another user")
             if self._port.status() is MasterStatus.ALIVE:
                 return sm.KillDriverResponse(self._me(), driver.id, False, NO_SUCH_DRIVER.format(driver.id))

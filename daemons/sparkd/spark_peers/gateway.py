@@ -92,7 +92,7 @@ class Gateway:
         why = "the connection has no user" if peer.user is None else permissions.revocation(peer.user, users)
         if peer.user is not None and not why:
             # A user whose entry is missing keeps control of running work, but nothing more.
-            peer.user = users.users.get(peer.user.name) or replace(peer.user, role=Role.SUBMITTER)
+            peer.user = users.users.get(peer.user.name) or replace(peer.user, role=Role.SUBMITTER, manages=())
             if kind not in permissions.RULES or not permissions.RULES[kind](peer.user):
                 why = f"the user {peer.user.name} with the role {peer.user.role} may not send {kind.__name__}"
         if why:

@@ -399,11 +399,13 @@ def services() -> str:
 
 @everywhere
 def before_changes() -> None:
-    """Record the services and bob's credentials, and start a driver of one user."""
+    """Record the services and bob's credentials, and start a driver of one user. Bob also gets a schedule."""
     Path("/root/services").write_text(services())
     shutil.copytree(PRIVATE / "bob", "/root/bob", dirs_exist_ok=True)
     user = list(ACCOUNTS)[HOSTS.index(HERE)]
     shell(ACCOUNTS[user], "sparkd submit --memory 64m -- /bin/sleep 3000")
+    if user == "bob":
+        shell("bob", "sparkd submit --schedule @yearly --name of-bob --timeout 1h -- true")
 
 
 @everywhere
@@ -414,11 +416,20 @@ def nothing_restarted() -> None:
 
 def users_changed() -> None:
     """Verify that bob's work and credentials have ended, that alice's driver still runs, and that carol can submit."""
-    until(lambda: not work_of("bob"))
+    until(lambda: not work_of("bob") and not state().get("schedules"))
     expect(work_of("alice"), "alice's driver has ended")
     expect(request(Path("/root/bob/token").read_text().strip(), "GET", f"{state()['leader']}:8080/json/")[0] == 403)
     expect(not is_accepted(secret_in(Path("/root/bob/spark-defaults.conf"))), "bob's secret still works")
     expect(runs_as("spark-carol").stdout.strip() == "spark-carol")
+
+
+def carol_manages_alice() -> None:
+    """Verify that carol can repeat alice's schedule and read its output, but cannot delete it."""
+    alice = ACCOUNTS["alice"]
+    shell(alice, "sparkd submit --schedule @yearly --name of-alice --timeout 1h --memory 64m -- id -un")
+    expect(shell("spark-carol", "sparkd schedule run of-alice --follow").stdout.strip() == alice)
+    expect("belongs to alice" in shell("spark-carol", "sparkd schedule delete of-alice", check=False).stderr)
+    shell(alice, "sparkd schedule delete of-alice")
 
 
 def shared_secret_is_rejected() -> None:

@@ -28,7 +28,7 @@ all:
     people:
       alice: {role: submitter, queues: [default, etl], grants: [history]}
       bob: {role: submitter, account: bob}
-      carol: {role: submitter}
+      carol: {role: submitter, manages: [alice]}
     spark_web_users: "{{ people | dict2items | selectattr('key', 'in', listed.split()) | items2dict }}"
 
 zookeeper:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import web_logins
@@ -12,7 +12,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import ANY_QUEUE, folded
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import ANY_QUEUE, SHARED_USER, folded
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.values import DEFAULT_QUEUE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import numbers_of
 
@@ -232,6 +232,18 @@ def _separate_users(inventory: Inventory, hosts: list[str]) -> Iterator[Problem]
         taken[account] = f"the user {login.name}"
         if unknown := [queue for queue in login.queues if queue not in queues]:
             yield Problem(everywhere, f"{where}, queues", unknown[0], "This queue does not exist.", "add it to spark_queues, or remove it.")
+    yield from _managed_users(users if isinstance(users, Mapping) else {}, web_logins.logins(valid, True), everywhere)
+
+
+def _managed_users(users: Mapping[object, object], valid: Sequence[web_logins.Login], hosts: tuple[str, ...]) -> Iterator[Problem]:
+    """Reject each name in `manages` that is not a user who runs work. A later user with that name would be managed by accident."""
+    invalid = set(map(str, users)) - {login.name for login in valid}  # `_logins` reports these entries.
+    accepted = {SHARED_USER, *invalid, *(login.name for login in valid if login.runs_work)}
+    for login in valid:
+        for name in login.manages:
+            if name not in accepted:
+                problem = "spark_web_users has no submitter or operator with this name."
+                yield Problem(hosts, f"spark_web_users, {login.name}, manages", name, problem, "correct the name, or remove it.")
 
 
 def _shared_names(inventory: Inventory, hosts: list[str]) -> Iterator[Problem]:

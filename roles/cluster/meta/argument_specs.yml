@@ -55,8 +55,9 @@ argument_specs:
           Logins of a secure cluster, by name. Each has a role (viewer, which is the default, submitter or operator) and may have a
           password or a password_hash (bcrypt). With spark_separate_users, which the role submitter needs, a submitter or an operator may
           also have an account (an existing Unix account; by default, spark-NAME is created), queues (by default [default]; "*" allows
-          all), grants (history and connect) and a generation (raise this number to replace the user's secret and tokens). If empty, the
-          only login is the operator admin.
+          all), grants (history and connect), manages (the users whose jobs and schedules this user may read, run, pause, resume and kill)
+          and a generation (raise this number to replace the user's secret and tokens). If empty, the only
+          login is the operator admin.
         type: dict
         default: {}
       spark_separate_users:

@@ -27,7 +27,7 @@ from ...core.values import ApplicationDescription, WorkerInfo
 from ...util.http_headers import HOP
 from .. import scope
 from ..interfaces import MasterInterface
-from ..security.access import HISTORY_PATH, required_role
+from ..security.access import HISTORY_PATH, may_show_settings, required_role
 from ..security.auth import Role
 from ..ui import formatting as ui_format
 from ..ui import guard as ui_guard
@@ -179,7 +179,10 @@ class ReverseProxy:
             if not path or request.method not in ("GET", "HEAD"):
                 return plain(403, "A worker's web UI shows the work of all users. The role submitter can open only its own logs there.")
         changes = request.method in ("GET", "HEAD") and required_role("GET", request.rel_url.raw_path, ()) is Role.OPERATOR
-        if settings.separate_users and changes and cluster is not None and (application := cluster.application(owner)):
+        application = cluster.application(owner) if cluster is not None else None
+        if application and scope.only_manages(request, application.description.owner) and may_show_settings(request.rel_url.raw_path):
+            return plain(403, "This page may show the application's arguments and settings, which `manages` does not include.")
+        if settings.separate_users and changes and application:
             return separation.confirmation(request, application.description.owner)
         context = upstream.daemon_context if is_worker else upstream.application_context
         tls, app_id = context(settings.web.tls) if settings.web.tls else None, owner if settings.separate_users and not is_worker else ""

@@ -68,6 +68,11 @@ class Identity:
     user: User | None = field(default=None, compare=False, repr=False)  # None for a plain token and for an unlisted user.
     single_sign_on: bool = False  # The credential is a provider's token, which a proxy may have derived from a browser's cookie.
 
+    @property
+    def manages(self) -> tuple[str, ...]:
+        """The names of the users that a listed user manages."""
+        return self.user.manages if self.user is not None else ()
+
     @classmethod
     def of(cls, user: User, credential: str) -> Identity:
         """Return the identity of a listed user, with the role in the users file."""

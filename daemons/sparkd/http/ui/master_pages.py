@@ -23,7 +23,7 @@ from ...core import diagnosis, executor_failures, job_options, measurements
 from ...core.cluster import Cluster
 from ...core.effects import Answer
 from ...core.entities import Application, Driver
-from ...core.ownership import may_change, may_read_history
+from ...core.ownership import may_change, may_operate, may_read_history
 from ...core.states import MasterStatus
 from ...errors import NotAlive, NotDurable, repeat_advice
 from ...shared.secret_keys import redact_settings
@@ -101,10 +101,14 @@ def _has_session(request: web.Request) -> bool:
     return identity_of(request).credential.startswith("session:")
 
 
-def _may_change(request: web.Request) -> bool:
-    """Return whether the client may kill the work that it sees, and read its arguments."""
+def _may_kill(request: web.Request) -> bool:
+    """Return whether the client may kill the work that it sees."""
     client = identity_of(request)
-    return may_change(client, client.name)
+    return may_operate(client, client.name)
+
+
+def _may_read_arguments(request: web.Request, entity: Driver | Application) -> bool:
+    return may_change(identity_of(request), entity.description.owner)
 
 
 def _may_read_history(request: web.Request) -> bool:
@@ -194,8 +198,9 @@ class MasterPages:
 
     def page(self, make: Callable[[web.Request], Steps[web.Response]], request: web.Request) -> Steps[web.Response]:
         """Return a page from the cache, or build and cache it. Concurrent visitors then share the cost of rendering a large cluster."""
-        client = identity_of(request)  # A viewer's page has no arguments or kill buttons, and a submitter's only that user's work.
-        key = (request.path_qs, client.role, "" if scope.sees_all(request) else client.name, _has_session(request), client.single_sign_on)
+        client = identity_of(request)  # A viewer's page has no arguments or kill buttons, and a submitter's only some users' work.
+        visible_owners = () if scope.sees_all(request) else (client.name, *client.manages)
+        key = (request.path_qs, client.role, visible_owners, _has_session(request), client.single_sign_on)
         entry = self._cache.get(key)
         status, cluster, version = self.daemon.status(), self.daemon.cluster(), self.daemon.version()
         if entry is None or not entry.is_fresh(status, cluster, version, time.monotonic()):
@@ -223,7 +228,7 @@ class MasterPages:
                 "version": self.daemon.version(),
                 "masters_mark": masters_mark(self.daemon),
                 "peers": " ".join(origins),
-                "kill_enabled": settings.kill_enabled and _may_change(request),
+                "kill_enabled": settings.kill_enabled and _may_kill(request),
                 "has_session": _has_session(request),
                 # Such a browser has a login only at its proxy, which selects the leader.
                 "behind_proxy": identity_of(request).single_sign_on,
@@ -269,7 +274,7 @@ class MasterPages:
 
             def make_row(job: Job) -> JobView:
                 progress = self.progress.rows.get(job.application) if job.application else None
-                return job_view(cluster, view, job, progress, _may_change(request))
+                return job_view(cluster, view, job, progress, _may_read_arguments(request, job.entity))
 
             for name, page in (("drivers", running), ("queue", queued), ("ended", completed)):
                 values[name] = page.of((yield from convert(page.rows, make_row, job_view_units, budget)))
@@ -325,7 +330,7 @@ class MasterPages:
         messages = alerts(row, self._diagnose(cluster, job))
         values: dict[str, object] = {
             "job": row,
-            "driver": ui_views.find_driver(cluster, entity_id, _may_change(request)),
+            "driver": ui_views.find_driver(cluster, entity_id, _may_read_arguments(request, job.entity)),
             "app": ui_views.find_application(cluster, application.id) if application else None,
             "progress": progress,
             "timeline": build_timeline(progress.stages if progress else (), wall_ms()),
@@ -354,10 +359,11 @@ class MasterPages:
     ) -> Steps[dict[str, object]]:
         linked = applications[::-1][:LINKED_APPLICATIONS]
         rows = yield from convert(linked, lambda app: ui_views.application_row(app, {}, cluster), ui_views.application_row_units, Budget())
+        shows_settings = _may_read_arguments(request, driver)
         return {
             "options": job_options.chosen(driver.description) | {"retried": driver.retried or 0, "may_retry": driver.may_retry},
             "stderr": self.stderr.get(driver),
-            "properties": (driver.settings or redact_settings(driver.description.properties)) if _may_change(request) else (),
+            "properties": (driver.settings or redact_settings(driver.description.properties)) if shows_settings else (),
             "applications": rows,
         }
 

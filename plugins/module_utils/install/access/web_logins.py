@@ -32,7 +32,7 @@ Revoked = Mapping[str, revocations.Revocation]
 ROLES = ("viewer", "operator")
 #: The shuffle service's account, which can read the secret of every running application.
 SHUFFLE_ACCOUNT = "spark-shuffle"
-FIELDS = ("role", "password", "password_hash", "account", "queues", "grants", "generation")
+FIELDS = ("role", "password", "password_hash", "account", "queues", "grants", "manages", "generation")
 #: The built-in users of a cluster with separate users, and the fields that the inventory may set for each.
 BUILT_IN = {SHARED_USER: ("queues", "grants"), PLAYBOOK_USER: ("generation",), CONNECT_USER: ("generation",)}
 #: The subjects of the playbooks' own tokens. The masters would reject such a token if a separate user had its name.
@@ -58,6 +58,7 @@ class Login:
     queues: tuple[str, ...] = ()
     grants: tuple[str, ...] = ()
     generation: int = 0
+    manages: tuple[str, ...] = ()
 
     @property
     def runs_work(self) -> bool:
@@ -104,6 +105,8 @@ def _login(name: str, entry: Any, separate: bool) -> Login:
     login = Login(name, str(entry.get("role") or "viewer"), password, hashed.strip())
     if login.role == Role.SUBMITTER and not separate:
         raise ValueError(f"{where}: the role submitter needs separate users. Set spark_separate_users: true, or choose another role.")
+    if entry.get("manages") and not separate:
+        raise ValueError(f"{where}: manages needs separate users. Set spark_separate_users: true, or remove manages.")
     if login.role not in tuple(Role):
         raise ValueError(f"{where}: role is {login.role!r}. Set it to viewer{', submitter' if separate else ''} or operator.")
     if login.password and login.password_hash:
@@ -121,7 +124,7 @@ def _with_work(login: Login, entry: Mapping[str, Any], where: str) -> Login:
     """Add the fields that only a cluster with separate users reads. Raises ValueError."""
     if login.name in TOKEN_SUBJECTS:
         raise ValueError(f"{where} is a name that the cluster's own tokens use. Choose another name.")
-    given = [key for key in ("account", "queues", "grants", "generation") if entry.get(key)]
+    given = [key for key in ("account", "queues", "grants", "manages", "generation") if entry.get(key)]
     if given and not login.runs_work and login.name not in BUILT_IN:
         raise ValueError(f"{where} is a viewer and runs no work, so {given[0]} has no effect. Remove it, or set role: submitter.")
     account, generation = str(entry.get("account") or ""), as_int(entry.get("generation") or 0)
@@ -131,12 +134,21 @@ def _with_work(login: Login, entry: Mapping[str, Any], where: str) -> Login:
         raise ValueError(f"{where}: account is {account!r}. Set it to the name of an existing Unix account, or remove it.")
     if generation is None or generation < 0:
         raise ValueError(f"{where}: generation is {entry['generation']!r}. Set it to a whole number, such as 1.")
-    queues, grants = (tuple(map(str, as_list(entry.get(key) or []) or ([""] if entry.get(key) else []))) for key in ("queues", "grants"))
+    queues, grants, manages = (_names(entry.get(key)) for key in ("queues", "grants", "manages"))
     if not all(map(_QUEUE.fullmatch, queues)):
         raise ValueError(f"{where}: queues is {entry['queues']!r}. Set it to a list of queue names, or to ['*'] for all queues.")
     if set(grants) - set(GRANTS):
         raise ValueError(f"{where}: grants is {entry['grants']!r}. List only {' and '.join(GRANTS)}.")
-    return replace(login, account=account, queues=queues, grants=grants, generation=generation)
+    if not all(map(NAME.fullmatch, manages)):
+        raise ValueError(f"{where}: manages is {entry['manages']!r}. Set it to a list of user names, such as [ci].")
+    if login.name in manages:
+        raise ValueError(f"{where}: manages has the user's own name. Remove {login.name} from that list.")
+    return replace(login, account=account, queues=queues, grants=grants, generation=generation, manages=manages)
+
+
+def _names(value: object) -> tuple[str, ...]:
+    """Return the items of a list as text. A value that is not a list results in one empty name, which is never valid."""
+    return tuple(map(str, as_list(value) or [""])) if value else ()
 
 
 def users_file(wanted: Sequence[Login], current: str, secrets: Mapping[str, str] | None = None) -> str:
@@ -149,7 +161,7 @@ def users_file(wanted: Sequence[Login], current: str, secrets: Mapping[str, str]
     def line(login: Login) -> str:
         hashed = _hash(login.password, hashes.get(login.name, "")) if login.password else login.password_hash
         account, secret = login.account or created_account(login.name), (secrets or {}).get(login.name, "")
-        user = User(login.name, Role(login.role), hashed, account, secret, login.queues, login.grants)
+        user = User(login.name, Role(login.role), hashed, account, secret, login.queues, login.grants, manages=login.manages)
         return str(user_lines.line(user if login.runs_work else replace(user, secret="", salt=secret)))
 
     return "".join(f"{line(login)}\n" for login in wanted)

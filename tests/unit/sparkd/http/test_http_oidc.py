@@ -153,6 +153,12 @@ async def test_separate_users_own_their_submissions(provider: Provider, tmp_path
         assert (await client.rest(KILL_ALL, "POST", headers=sam)).status == 403
 
 
+def test_only_the_listed_user_manages_others() -> None:
+    users = parse("ada@example.org::submitter:spark-ada::manages=ci:s1\n")
+    managed = [oidc.select_user(name, ["staff"], users, SETTINGS).manages for name in ("Ada@example.org", "ada")]
+    assert managed == [("ci",), ()]
+
+
 async def test_links_to_the_leader_stay_behind_the_proxy(provider: Provider, tmp_path: Path) -> None:
     leader = MasterAddress("other", 7077, "https://other:8080", "")
     async with master(provider, tmp_path, reported_status=MasterStatus.STANDBY, led_by=leader) as client:

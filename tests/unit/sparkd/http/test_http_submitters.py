@@ -453,6 +453,96 @@ async def test_submitter_needs_separate_users(cluster) -> None:
             assert reply.status == 403 and b"spark_separate_users" in reply.body
 
 
+class TestManagers:
+    MANAGER = replace(BOB, manages=("alice",))
+
+    async def test_reads_and_kills(self, cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr("sparkd.http.ui.stderr_cache.WAIT_S", NEVER_S)
+        async with cluster() as site:
+            site.write_users(ALICE, self.MANAGER)
+            for request, expected in {
+                "rest GET /sparkd/v1/jobs": "alice-app",
+                "rest GET /sparkd/v1/schedules": "alice-nightly",
+                "web GET /schedule/?name=alice-nightly": "0 2 * * *",
+                "web GET /driver/?driverId={driver}": "driver/kill/",
+                "web GET /driver/?driverId={failed}": "output of {failed}",
+                "web GET /json/activedrivers": "{queued}",
+                "web GET /proxy/{app}/jobs/": "page of {app}",
+                "web POST /proxy/{app}/jobs/job/kill/ id=1": "page of {app}",
+                "web GET /proxy/{worker}/logPage/?appId={app}&executorId=0": "output of {app}",
+                "rest GET /v1/submissions/status/{driver}": "driverState",
+                "rest POST /v1/submissions/kill/{queued}": '"success" : true',
+                "rest POST /sparkd/v1/applications/{app}/kill": "Kill request",
+            }.items():
+                reply = await site.send(BOB, request)
+                assert reply.status == 200 and expected.format(**site.ids) in reply.body.decode(), request
+            assert (await site.send(BOB, "web POST /driver/kill/ id={driver}&terminate=true")).status == 303
+            assert site.master.core.drivers[site.ids["driver"]].kill_requested
+
+    async def test_no_route_shows_arguments_or_settings(self, cluster) -> None:
+        private = {"argv": ("load", "private-argument"), "environment": {"A": "private-variable"}, "properties": {"a": "private-property"}}
+        async with cluster() as site:
+            site.write_users(ALICE, self.MANAGER)
+            description = DriverDescription("command", cores=1, memory_mb=512, owner="alice", **private)
+            site.ids["driver"] = site.master.handle(events.SubmitDriver(1, description)).id
+            schedule = Schedule("alice-nightly", "0 2 * * *", "UTC", {"kind": "command", **private}, owner="alice")
+            site.master.handle(events.ChangeSchedule(schedule.name, schedule))
+            own = (await site.send(ALICE, "web GET /driver/?driverId={driver}")).body
+            assert b"private-argument" in own and b"private-property" in own
+            for route, paths in TABLE.items():
+                server, method, _ = route.split()
+                for path in paths if method in ("GET", "*") else ():
+                    await site.send(ALICE, f"{server} GET {path}")  # This request fills the cache with the owner's view.
+                    assert b"private-" not in (await site.send(BOB, f"{server} GET {path}")).body, path
+            overview = (await site.send(BOB, "web GET /")).body.decode()
+            assert site.ids["driver"] in overview and "bob-argument" in overview and "alice-argument" not in overview
+
+    async def test_files_history_and_the_environment_page_stay_closed(self, cluster) -> None:
+        pages = ("environment/", "%65nvironment/", "%2565nvironment/", "api/v1/applications/{app}/environment")
+        async with cluster() as site:
+            site.write_users(ALICE, self.MANAGER)
+            requests = [f"web {method} /proxy/{{app}}/{page}" for method in ("GET", "POST") for page in pages]
+            for request in (*requests, "rest GET /sparkd/v1/drivers/{failed}/files", "web GET /history-server", "web GET /proxy/{worker}/"):
+                assert (await site.send(BOB, request)).status == 403, request
+            assert not site.alice_pages
+            assert (await site.send(ALICE, "web GET /proxy/{app}/environment/")).status == 200
+
+    async def test_is_neither_transitive_nor_mutual(self, cluster) -> None:
+        carol = User("carol", Role.SUBMITTER, account="spark-carol", secret="carol's secret", manages=("bob",))
+        async with cluster() as site:
+            site.write_users(ALICE, self.MANAGER, carol)
+            for user, owners in ((carol, {"bob"}), (ALICE, {"alice"}), (BOB, {"alice", "bob"})):
+                assert {row["owner"] for row in (await site.send(user, "rest GET /sparkd/v1/drivers")).json["drivers"]} == owners
+            assert (await site.send(carol, "rest POST /sparkd/v1/drivers/{driver}/kill")).status == 404
+
+    async def test_pages_list_the_drivers_of_both_users_once(self, cluster) -> None:
+        async with cluster() as site:
+            site.write_users(ALICE, self.MANAGER)
+            for owner in ("alice", "bob", "alice"):
+                site.submit(owner)
+            expected, listed, after = [*site.master.core.drivers, site.ids["failed"]], [], ""
+            for _ in expected:
+                page = (await site.send(BOB, f"rest GET /sparkd/v1/drivers?limit=1{after}")).json
+                listed += [row["id"] for row in page["drivers"]]
+                after = f"&after={page['next']}"
+            assert listed == expected
+
+    async def test_access_ends_with_the_entry(self, cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr("sparkd.http.ui.master_pages.SAME_S", NEVER_S)
+        async with cluster() as site:
+            for bob, status in ((self.MANAGER, 200), (BOB, 404)):
+                site.write_users(ALICE, bob)
+                for request in ("web GET /driver/?driverId={driver}", "rest GET /sparkd/v1/drivers/{driver}"):
+                    assert (await site.send(BOB, request)).status == status, request
+
+    async def test_an_operators_viewer_token_operates_nothing(self, cluster) -> None:
+        async with cluster() as site:
+            site.write_users(ALICE, replace(OLGA, manages=("alice",)))
+            headers = as_user(OLGA, role="viewer")
+            assert (await site.send(OLGA, "rest POST /sparkd/v1/drivers/{driver}/kill", headers=headers)).status == 403
+            assert (await site.send(OLGA, "web GET /proxy/{app}/environment/", headers=headers)).status == 200
+
+
 class TestUploads:
     async def submit(self, site: Site, user: User, upload: dict[str, object] = UPLOAD) -> Reply:
         return await site.send(user, "rest POST /sparkd/v1/drivers", json={"description": COMMAND | {"uploads": [upload]}})

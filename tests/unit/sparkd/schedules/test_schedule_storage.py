@@ -219,7 +219,7 @@ def test_the_other_limits(world, monkeypatch):
         world.deploy(name="second")
     assert world.deploy()["healthy"]
     owned = replace(world.leader.cluster().schedules["nightly"], owner="ada", uploads=(Upload("file", "a", DIGEST, 51),))
-    assert "ada's schedules" in limits.problem(owned, {}, UploadSettings(), user_share_bytes=100)
+    assert "ada's schedules" in limits.problem(owned, {}, UploadSettings(), user_share_bytes=100, state_bytes=1 << 20)
 
 
 @pytest.mark.parametrize("extra", [False, True], ids=["the default Python", "an additional Python"])
@@ -301,8 +301,8 @@ def test_a_removed_owners_submission_never_runs_for_a_namesake(users_world):
     namesake = replace(ADA, secret="another secret")
     world.set_users(namesake, BOB, OLGA)
     assert world.client(namesake).schedules() == []
-    assert status_of(lambda: world.operator.resume_schedule("nightly")) == 409
-    assert world.at("02:00") == [] and world.problems() == {"schedule_blocked": True}
+    assert status_of(lambda: world.operator.resume_schedule("nightly")) == 404
+    assert world.at("02:00") == [] and world.drivers() == []
     assert world.deploy(user=BOB)["owner"] == "bob"
 
 

@@ -180,6 +180,21 @@ async def test_the_owner_and_operators_may_kill(harness: GatewayHarness, tmp_pat
     assert (killed.killed_by, killed.description.owner) == (who.name, "alice")
 
 
+async def test_a_manager_may_kill_a_driver_but_may_not_act_as_one(harness: GatewayHarness, tmp_path: Path) -> None:
+    site = Site(harness, tmp_path)
+    site.write(ALICE, replace(BOB, manages=("alice",)))
+    master = await site.master()
+    app_id = await (await site.application(ALICE, master)).registered()
+    first, second = await submit(master, ALICE), await submit(master, ALICE)
+    bob = await site.client(BOB, master)
+    assert await ask(bob, sm.RequestExecutors(app_id, ((sm.Profile(0), 0),))) is False
+    assert (await ask(bob, sm.RequestDriverStatus(first))).found
+    assert (await ask(bob, sm.RequestKillDriver(first))).success
+    assert state(master).completed_drivers[first].killed_by == "bob"
+    site.write(ALICE)
+    assert not (await ask(bob, sm.RequestKillDriver(second))).success
+
+
 async def test_a_demoted_operator_loses_access_on_an_open_connection(harness: GatewayHarness, tmp_path: Path) -> None:
     site = Site(harness, tmp_path)
     admin = await site.client(ADMIN, await site.master())

@@ -1,0 +1,71 @@
+"""The space that schedules take in the state store."""
+
+from dataclasses import replace
+
+import pytest
+from schedule_world import JOB, time_of
+
+from sparkd.client import Refused
+from sparkd.core.values import Policy
+from sparkd.schedules import limits, rules
+
+MIB = 1 << 20
+LARGE = ["true", "x" * 60_000]
+
+
+def restart(world, store_bytes):
+    world.policy = replace(world.policy, max_store_bytes=store_bytes)
+    world.fail_over()
+
+
+def uploads(count):
+    return [{"kind": "file", "name": f"part-{number}.csv", "sha256": f"{number:064x}", "size": 1} for number in range(count)]
+
+
+@pytest.mark.parametrize(("argv", "expected"), [(LARGE, 6), (["true", "x" * 200], 30)], ids=["large", "small"])
+def test_schedules_leave_space_for_their_runs_and_for_submissions(stopped_world, argv, expected):
+    world = stopped_world
+    restart(world, MIB)
+    with pytest.raises(Refused, match=r"schedule delete.*spark.sparkd.store.maxBytes"):
+        for number in range(40):
+            world.deploy(name=f"job{number}", argv=argv)
+    assert len(world.leader.cluster().schedules) == expected
+    world.client().submit(JOB, "by hand")
+    world.at("02:00")
+    assert len(world.drivers()) == expected + 1
+
+
+def test_after_the_limit_is_lowered_only_a_larger_update_is_rejected(world):
+    for number in range(16):
+        world.deploy(name=f"job{number}", argv=LARGE)
+    restart(world, MIB)
+    with pytest.raises(Refused, match=r"store is full.*Schedules take 9\d{5} bytes.*schedule delete"):
+        world.client().submit(JOB, "first")
+    with pytest.raises(Refused, match="all schedules may have 524288"):
+        world.deploy(name="job0", argv=[*LARGE, "y" * 1000])
+    world.deploy(name="job0", argv=LARGE)
+    for number in range(3):
+        world.deploy(name=f"job{number}")
+    world.client().submit(JOB, "second")
+
+
+def test_a_full_history_fits_into_the_reserve(world):
+    world.deploy()
+    reserved = limits.reserved_bytes(world.leader.cluster().schedules["nightly"])
+    for day in range(1, rules.MAX_RESULTS + 3):
+        assert world.at("02:00", day)[-1] == time_of("02:00", day)
+        world.finish("FAILED")
+    schedule = world.leader.cluster().schedules["nightly"]
+    assert limits.record_size(schedule) <= limits.reserved_bytes(schedule) == reserved
+
+
+def test_the_default_store_fits_the_largest_schedules():
+    largest = 2 * limits.MAX_SUBMISSION_BYTES + limits.GROWTH_RESERVE_BYTES  # A record has the list of uploads twice.
+    assert limits.MAX_SCHEDULES * largest < Policy().max_store_bytes * limits.STATE_SHARE
+
+
+def test_the_advice_depends_on_what_makes_a_submission_large(world):
+    with pytest.raises(Refused, match=r"600 uploads .* --working-dir\.$"):
+        world.deploy(uploads=uploads(600))
+    with pytest.raises(Refused, match="Put large arguments in a file"):
+        world.deploy(uploads=uploads(100), argv=LARGE)
