@@ -502,8 +502,9 @@ class TestManagers:
         async with cluster() as site:
             site.write_users(ALICE, self.MANAGER)
             requests = [f"web {method} /proxy/{{app}}/{page}" for method in ("GET", "POST") for page in pages]
-            for request in (*requests, "rest GET /sparkd/v1/drivers/{failed}/files", "web GET /history-server", "web GET /proxy/{worker}/"):
+            for request in (*requests, "web GET /history-server", "web GET /proxy/{worker}/"):
                 assert (await site.send(BOB, request)).status == 403, request
+            assert b"Only a job's owner" in (await site.send(BOB, "rest GET /sparkd/v1/drivers/{failed}/files")).body
             assert not site.alice_pages
             assert (await site.send(ALICE, "web GET /proxy/{app}/environment/")).status == 200
 
