@@ -65,8 +65,10 @@ class ScheduleRoutes:
         """Return the name in the request's path, if that schedule exists and the client has the permission."""
         name = request.match_info["name"]
         schedule = self._cluster().schedules.get(name)
-        if schedule is None or not may(identity_of(request), schedule.owner):
+        if schedule is None or not ownership.may_read(identity_of(request), schedule.owner):
             raise ScheduleError.unknown(name)
+        if not may(identity_of(request), schedule.owner):
+            raise ScheduleError(403, f"The schedule {name} belongs to {schedule.owner}. Only its owner and operators may change it.")
         return name
 
     def list(self, request: web.Request) -> Steps[web.Response]:
@@ -136,14 +138,14 @@ class ScheduleRoutes:
         """Pause a schedule."""
         await self._read_body(request, set(), True)
         with _audited("schedule_pause", request, stores=True):
-            status = await self._daemon.schedules.pause(self._name(request, ownership.may_change))
+            status = await self._daemon.schedules.pause(self._name(request, ownership.may_operate))
         return json_response(dataclasses.asdict(status))
 
     async def resume(self, request: web.Request) -> web.Response:
         """Resume a paused or blocked schedule."""
         body = await self._read_body(request, {"rewind"}, True)
         with _audited("schedule_resume", request, stores=True):
-            name = self._name(request, ownership.may_change)
+            name = self._name(request, ownership.may_operate)
             change = await self._daemon.schedules.resume(name, ownership.may_administer(identity_of(request)), _flag(body, "rewind"))
         return json_response(_describe_change(change))
 
@@ -159,7 +161,7 @@ class ScheduleRoutes:
         """Start or queue runs."""
         runs = _parse_runs(await self._read_body(request, {"for", "request_id", "queue", "failed", "arguments"}, True))
         with _audited("schedule_run", request, stores=True):
-            name = self._name(request, ownership.may_change)
+            name = self._name(request, ownership.may_operate)
             if runs.arguments:
                 self._require_owner(request, self._cluster().schedules[name])
             accepted = await self._daemon.schedules.run(name, runs)
@@ -175,7 +177,7 @@ class ScheduleRoutes:
         """Cancel queued runs."""
         body = await self._read_body(request, {"request"}, True)
         with _audited("schedule_cancel", request, stores=True):
-            status, count = await self._daemon.schedules.cancel(self._name(request, ownership.may_change), _text(body, "request", ""))
+            status, count = await self._daemon.schedules.cancel(self._name(request, ownership.may_operate), _text(body, "request", ""))
         return json_response({**dataclasses.asdict(status), "cancelled": count})
 
 

@@ -7,6 +7,7 @@ import re
 import subprocess
 import sys
 import textwrap
+from datetime import date, timedelta
 from pathlib import Path
 
 from http_receiver import receiving
@@ -21,7 +22,7 @@ PROPERTIES = {"spark.sparkd.uploads.minFreeSpace": "1m"}
 PYPROJECT = '[project]\nname = "shop"\nversion = "1"\nrequires-python = ">=3.11"\n'
 PROGRAM = f"""import os, sys
 print(*sys.argv[1:], os.environ["SPARKD_SCHEDULE"], os.environ["SPARKD_SCHEDULED_TIME"])
-sys.exit(7 if sys.argv[2] == "{FAILING_DAY}" else 0)
+sys.exit(7 if os.environ["SPARKD_SCHEDULED_DATE"] == "{FAILING_DAY}" else 0)
 """
 
 
@@ -47,7 +48,8 @@ def test_the_recipe_creates_a_schedule_that_runs_the_project(tmp_path: Path) -> 
 
         assert "The schedule nightly was created" in run(create)
         run("sparkd schedule pause nightly")  # The test may run at 02:00.
-        assert re.fullmatch(r"--day (\S+) nightly \1T0[23]:00:00\+0[12]:00\n", run(test))
+        day, scheduled = re.fullmatch(r"--day (\S+) nightly (\S+)T0[23]:00:00\+0[12]:00\n", run(test)).groups()
+        assert date.fromisoformat(scheduled) - date.fromisoformat(day) == timedelta(days=1)
         assert "It stays paused" in run(create.replace("--retries 2", "--retries 0"))
         assert run(f"sparkd schedule run nightly --for {FAILING_DAY} --follow", 7).endswith(f"{FAILING_DAY}T02:00:00+01:00\n")
         assert [one["state"] for one in cluster.client().schedule("nightly")["runs"]] == ["FAILED", "FINISHED"]
