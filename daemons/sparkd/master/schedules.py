@@ -307,12 +307,18 @@ class Schedules:
             answer = self._master.check_submission(description)
             if answer.ok:
                 backfill = Backfill(request.id, tuple(times), context.now_ms, arguments=request.arguments, submitted_by=submitted_by)
-                self._store(backfills.enqueue(schedule, backfill), context)
+                self._enqueue(schedule, backfill, context)
         else:
             answer = await self._master.submit(description, first.request_id)
         if not answer.ok:
             raise ScheduleError(429 if answer.full else 409, answer.message)
         return answer.warning
+
+    def _enqueue(self, schedule: Schedule, backfill: Backfill, context: Context) -> None:
+        schedule = backfills.enqueue(schedule, backfill)
+        if why := limits.state_problem(schedule, context.cluster.schedules, context.cluster.policy.max_store_bytes):
+            raise ScheduleError(409, why)
+        self._store(schedule, context)
 
     async def _confirm_request(self, name: str, request: str, warning: str) -> Accepted:
         """Record a request's first driver durably, and describe the request's runs."""

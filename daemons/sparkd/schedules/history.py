@@ -14,7 +14,7 @@ from . import cron, submission
 MISSED = "MISSED"
 #: The history keeps this many of the newest results, and older failures up to MAX_RESULTS in total.
 RECENT_RESULTS = 30
-MAX_RESULTS = 100
+MAX_RESULTS = 60
 
 
 def missed_before(schedule: Schedule, started_s: int) -> list[Result]:

@@ -18,8 +18,8 @@ MAX_FILES = 2000
 PINNED_SHARE = 0.5
 #: The leader never evicts a schedule's record, so schedules may fill only this fraction of the state store. Their runs need the rest.
 STATE_SHARE = 0.5
-#: Bytes by which a record may grow after the deployment: the longest history, the longest queue of runs, and undelivered notifications.
-GROWTH_RESERVE_BYTES = 80 * 1024
+#: Bytes by which a record may grow after the deployment: the longest history, and the most undelivered notifications.
+GROWTH_RESERVE_BYTES = 32 * 1024
 
 
 def pinned_files(schedules: Iterable[Schedule]) -> dict[str, int]:
@@ -37,7 +37,7 @@ def problem(schedule: Schedule, existing: Mapping[str, Schedule], store: UploadS
     schedules = {**existing, schedule.name: schedule}.values()
     if len(schedules) > MAX_SCHEDULES:
         return f"The cluster already has {MAX_SCHEDULES} schedules, which is the limit. Delete a schedule with `sparkd schedule delete`."
-    if why := _state_problem(schedule, existing, state_bytes):
+    if why := state_problem(schedule, existing, state_bytes):
         return why
     files = pinned_files(schedules)
     if len(files) > MAX_FILES:
@@ -65,13 +65,16 @@ def _submission_problem(schedule: Schedule) -> str:
 def reserved_bytes(schedule: Schedule) -> int:
     """Return a schedule's space in the state store: its record without the history, and the reserve for growth.
 
-    The result does not change when the schedule runs, so runs never cause the rejection of a deployment.
+    The result does not grow when the schedule runs, so runs never cause the rejection of a deployment.
     """
-    deployed = Schedule(schedule.name, schedule.cron, schedule.time_zone, schedule.submission, uploads=schedule.uploads)
+    deployed = Schedule(
+        schedule.name, schedule.cron, schedule.time_zone, schedule.submission, uploads=schedule.uploads, backfills=schedule.backfills
+    )
     return record_size(deployed) + GROWTH_RESERVE_BYTES
 
 
-def _state_problem(schedule: Schedule, existing: Mapping[str, Schedule], state_bytes: int) -> str:
+def state_problem(schedule: Schedule, existing: Mapping[str, Schedule], state_bytes: int) -> str:
+    """Return why a changed schedule would take too much of the state store, or ""."""
     size, previous = reserved_bytes(schedule), existing.get(schedule.name)
     if previous is not None and size <= reserved_bytes(previous):
         return ""  # A user must be able to update and shrink a schedule after the limit was lowered.

@@ -7,7 +7,7 @@ from schedule_world import JOB, time_of
 
 from sparkd.client import Refused
 from sparkd.core.values import Policy
-from sparkd.schedules import limits, rules
+from sparkd.schedules import history, limits
 
 MIB = 1 << 20
 LARGE = ["true", "x" * 60_000]
@@ -22,7 +22,7 @@ def uploads(count):
     return [{"kind": "file", "name": f"part-{number}.csv", "sha256": f"{number:064x}", "size": 1} for number in range(count)]
 
 
-@pytest.mark.parametrize(("argv", "expected"), [(LARGE, 6), (["true", "x" * 200], 30)], ids=["large", "small"])
+@pytest.mark.parametrize(("argv", "expected"), [(LARGE, 5), (["true", "x" * 200], 15)], ids=["large", "small"])
 def test_schedules_leave_space_for_their_runs_and_for_submissions(stopped_world, argv, expected):
     world = stopped_world
     restart(world, MIB)
@@ -33,6 +33,16 @@ def test_schedules_leave_space_for_their_runs_and_for_submissions(stopped_world,
     world.client().submit(JOB, "by hand")
     world.at("02:00")
     assert len(world.drivers()) == expected + 1
+
+
+def test_queued_runs_count_towards_the_share_of_the_schedules(stopped_world):
+    world = stopped_world
+    restart(world, MIB)
+    for number in range(15):
+        world.deploy(name=f"job{number}")
+    with pytest.raises(Refused, match="all schedules may have 524288"):
+        for number in range(15):
+            world.client().run_schedule(f"job{number}", "id", "2025-01-01..2026-12-31", queue=True)
 
 
 def test_after_the_limit_is_lowered_only_a_larger_update_is_rejected(world):
@@ -52,7 +62,7 @@ def test_after_the_limit_is_lowered_only_a_larger_update_is_rejected(world):
 def test_a_full_history_fits_into_the_reserve(world):
     world.deploy()
     reserved = limits.reserved_bytes(world.leader.cluster().schedules["nightly"])
-    for day in range(1, rules.MAX_RESULTS + 3):
+    for day in range(1, history.MAX_RESULTS + 3):
         assert world.at("02:00", day)[-1] == time_of("02:00", day)
         world.finish("FAILED")
     schedule = world.leader.cluster().schedules["nightly"]
