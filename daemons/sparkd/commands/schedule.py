@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from functools import partial
 
 from ..client.rest import Client
@@ -35,13 +35,14 @@ def run(argv: list[str]) -> int:
 
         return start_runs(args)
     client = create_client(args)
-    request, describe = {
+    actions: dict[str, tuple[Callable[[str], text.Row], Callable[[text.Row], list[str]]]] = {
         "show": (client.schedule, text.describe_details),
         "pause": (client.pause_schedule, text.describe_pause),
         "resume": (partial(client.resume_schedule, rewind=args.rewind), text.describe_resumption),
         "delete": (client.delete_schedule, text.describe_deletion),
         "cancel": (partial(client.cancel_schedule_runs, request=args.request or ""), text.describe_cancellation),
-    }[args.action]
+    }
+    request, describe = actions[args.action]
     row = request(args.name)
     if args.json:
         print_json(row)
