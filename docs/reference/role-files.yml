@@ -133,7 +133,7 @@ sparkd:
     from: [plugins/module_utils/install/downloads/sparkd_tree.py:pack, plugins/modules/sparkd_install.py]
   - paths: [/var/lib/spark/secrets/, /var/lib/spark/secret-versions/, /etc/spark-master/, /etc/spark-ha/access/token]
     task: secrets.yml
-    from: [plugins/filter/sparkd_secrets.py]
+    from: [plugins/filter/sparkd_secrets.py, roles/sparkd/vars/main.yml:_sparkd_notification_files]
 
 certificates:
   - paths: [/etc/spark-ha/tls/, /etc/spark-ha/ca/, /etc/spark-ha/access/]

@@ -40,7 +40,7 @@ def read_schedule_urls(path: Path) -> dict[str, str]:
         if not words or words[0].startswith("#"):
             continue
         if len(words) != 2 or name_problem(words[0]) or not is_heartbeat_url(words[1]) or words[0] in urls:
-            raise FileProblem(f"{path}, line {number}: expected NAME URL, with a unique schedule name and an http:// or https:// URL")
+            raise FileProblem(f"{path}, line {number}: expected NAME URL, with a unique name and an http:// or https:// URL")
         urls[words[0]] = words[1]
     return urls
 
@@ -58,28 +58,33 @@ def send(url: str, source: str = "the URL in the file of --heartbeat-url-file") 
         in_background(lambda: _request(url)).result(TIMEOUT_S)
     except (OSError, ValueError, http.client.HTTPException) as error:
         fix = f"check {source}, and that this host can reach the URL"
-        return [Problem("heartbeat_failed", "", f"the heartbeat request failed: {_describe_error(error)}", fix)]
+        return [Problem("heartbeat_failed", "", f"the heartbeat request failed: {describe_error(error)}", fix)]
     return []
 
 
-def _request(url: str) -> None:
+def build_request(url: str) -> urllib.request.Request:
+    """Return a request that sends the URL's login, if there is one, as basic authentication."""
     parts = urlsplit(url)
     login, _, address = parts.netloc.rpartition("@")
     # Some services reject urllib's own user agent.
     request = urllib.request.Request(parts._replace(netloc=address).geturl(), headers={"User-Agent": "sparkd"})  # noqa: S310 HTTP only
     if login:
         request.add_unredirected_header("Authorization", f"Basic {base64.b64encode(unquote_to_bytes(login)).decode()}")
-    urllib.request.urlopen(request, timeout=TIMEOUT_S, context=client_context(None)).close()  # noqa: S310 HTTP only
+    return request
 
 
-def _describe_error(error: object) -> str:
+def _request(url: str) -> None:
+    urllib.request.urlopen(build_request(url), timeout=TIMEOUT_S, context=client_context(None)).close()  # noqa: S310 HTTP only
+
+
+def describe_error(error: object) -> str:
     """Return the kind of an error. The exception's own text can contain the URL."""
     match error:
         case urllib.error.HTTPError():
             error.close()
             return f"HTTP {error.code}"
         case urllib.error.URLError():
-            return _describe_error(error.reason)
+            return describe_error(error.reason)
         case TimeoutError():
             return f"no response within {TIMEOUT_S:g} s"
         case ssl.SSLError():

@@ -134,6 +134,7 @@ def _details(row: Row) -> list[str]:
         "expression": row["cron"],
         "time zone": row["time_zone"],
         "options": " ".join(_format_option(name, value) for name, value in row["options"].items()),
+        "notify": row.get("notify"),
         "owner": row["owner"],
         "submitted by": row["submitted_by"],
         "submitted": local_time(row["deployed_ms"]),

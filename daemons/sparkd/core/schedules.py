@@ -46,6 +46,7 @@ class Schedule:
     restored_ms: the value of Counters.restored_ms at the last deployment or resumption. A later restore therefore blocks the schedule.
     owner_key: a fingerprint of the owner's secret at that time. removed_owner: the owner whose removal has erased the submission.
     python: the minor version and architecture for which the uploaded packages were built, such as "3.11 x86_64".
+    notify: the name of the URL that receives failed and missed runs. outbox: the results that this URL has not received yet.
     """
 
     name: str
@@ -66,6 +67,8 @@ class Schedule:
     paused: bool = False
     results: tuple[Result, ...] = ()
     last_success_ms: int | None = None
+    notify: str = ""
+    outbox: tuple[Result, ...] = ()
 
     @property
     def id(self) -> str:

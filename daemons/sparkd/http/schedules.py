@@ -77,7 +77,7 @@ class ScheduleRoutes:
 
     async def deploy(self, request: web.Request) -> web.Response:
         """Create or update a schedule."""
-        body = await self._read_body(request, {"cron", "time_zone", "description", "single_copy"}, False)
+        body = await self._read_body(request, {"cron", "time_zone", "description", "single_copy", "notify"}, False)
         with _audited("schedule_deploy", request):
             schedule = self._parse(request, body)
             self._daemon.schedules.validate(schedule)  # A client must not upload the files of an invalid schedule.
@@ -112,6 +112,7 @@ class ScheduleRoutes:
             single_copy=body.get("single_copy") is True,
             owner=description.owner,
             submitted_by=description.submitted_by,
+            notify=_text(body, "notify", ""),
         )
 
     async def pause(self, request: web.Request) -> web.Response:

@@ -20,17 +20,18 @@ from ..core.cluster import Cluster
 from ..core.effects import Answer
 from ..core.ownership import SHARED_USER, runs_as
 from ..core.revocations import fingerprint
-from ..core.schedules import REQUEST_PREFIX, Schedule
+from ..core.schedules import REQUEST_PREFIX, Result, Schedule
 from ..core.states import MasterStatus
 from ..core.values import FROM_HOST_PROPERTY, DriverDescription, Json
 from ..errors import NotAlive, NotDurable, ScheduleError
 from ..http.descriptions import BadDescription, parse_description
-from ..schedules import cron, limits, rules, status
+from ..schedules import cron, limits, notifications, rules, status
 from ..schedules.rules import Context
 from ..schedules.status import Change, FileCopies, Status, Wait
 from ..settings import MasterSettings
 from ..uploads.claims import share_of
 from ..util.clock import boot_s, wall_ms
+from .notifications import Notifications
 from .options import UnsupportedOption, require_new_masters, require_supported_masters
 from .owners import Owners
 
@@ -49,6 +50,7 @@ class SchedulesMaster(Protocol):
 
     settings: MasterSettings
     owners: Owners | None
+    notifications: Notifications
 
     def status(self) -> MasterStatus: ...
     def leader(self) -> MasterAddress | None: ...
@@ -83,7 +85,7 @@ class Schedules:
         cluster = master.cluster()
         if cluster is None:
             raise NotAlive(master.status(), master.leader())
-        return Context(cluster, wall_ms(), master.owners.current().users if master.owners else None)
+        return Context(cluster, wall_ms(), master.owners.current().users if master.owners else None, master.notifications.destinations())
 
     def _get(self, name: str, context: Context) -> Schedule:
         if name not in context.cluster.schedules:
@@ -91,8 +93,15 @@ class Schedules:
         return rules.synchronize(context.cluster.schedules[name], context)
 
     def _store(self, schedule: Schedule, context: Context) -> None:
-        if schedule != context.cluster.schedules.get(schedule.name):
+        stored = context.cluster.schedules.get(schedule.name)
+        schedule = notifications.fill_outbox(stored, schedule)
+        if schedule != stored:
             self._master.post(ev.ChangeSchedule(schedule.name, schedule))
+
+    def acknowledge(self, name: str, delivered: Result) -> None:
+        """Remove a delivered notification from a schedule's outbox."""
+        context = self._context()
+        self._store(notifications.remove_from_outbox(self._get(name, context), delivered), context)
 
     def status(self, name: str) -> Status:
         """Return the status of one schedule."""
@@ -177,6 +186,10 @@ class Schedules:
             require_supported_masters("the schedule", self._master.masters(), cluster.workers.values())
         except UnsupportedOption as error:
             raise ScheduleError(409, str(error)) from None
+        if requested.notify:
+            self._require_new_masters("--notify")
+            if why := notifications.destination_problem(requested.notify, context.destinations):
+                raise ScheduleError(400, why)
         previous = cluster.schedules.get(requested.name)
         if previous and not previous.removed_owner and context.users is not None and runs_as(previous.owner) != requested.owner:
             raise ScheduleError(409, NAME_TAKEN.format(requested.name))

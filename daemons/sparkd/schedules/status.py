@@ -77,6 +77,7 @@ class Status:
     cron: str
     time_zone: str
     options: Mapping[str, Json]
+    notify: str
     state: Literal["ACTIVE", "PAUSED", "BLOCKED"]
     reason: str
     healthy: bool
@@ -105,6 +106,7 @@ def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: Fi
         cron=schedule.cron,
         time_zone=schedule.time_zone,
         options={name: schedule.submission[name] for name in job_options.TYPES if name in schedule.submission},
+        notify=schedule.notify,
         state="PAUSED" if schedule.paused else "BLOCKED" if blocker else "ACTIVE",
         reason=blocker.reason if blocker else _waiting_reason(schedule, context, wait),
         healthy=not problems,
@@ -160,6 +162,7 @@ def _waiting_reason(schedule: Schedule, context: Context, wait: Wait | None) -> 
 
 def _find_problems(schedule: Schedule, context: Context, wait: Wait | None, copies: FileCopies) -> Iterator[Problem]:
     name = schedule.name
+    yield from _check_notifications(schedule, context)
     if schedule.paused:
         yield Problem("schedule_paused", f"the schedule {name} is paused", f"run `sparkd schedule resume {name}`")
         return
@@ -177,6 +180,18 @@ def _find_problems(schedule: Schedule, context: Context, wait: Wait | None, copi
     yield from _check_python(schedule, context)
     yield from _check_delay(schedule, context, wait)
     yield from _check_last_outcome(schedule)
+
+
+def _check_notifications(schedule: Schedule, context: Context) -> Iterator[Problem]:
+    name, notify = schedule.name, schedule.notify
+    if notify and notify not in context.destinations:
+        message = f"the schedule {name} notifies {notify}, but the leader has no notification URL with that name"
+        fix = f"add {notify} to spark_notification_urls and run site.yml, or submit the schedule again with another --notify"
+        yield Problem("schedule_notify_unknown", message, fix)
+    elif schedule.outbox and (error := context.destinations.get(notify)):
+        message = f"the leader cannot deliver {len(schedule.outbox)} notification(s) of the schedule {name} to {notify} ({error})"
+        fix = f"check the URL of {notify} in spark_notification_urls, and that the masters can reach that URL"
+        yield Problem("schedule_notify_failed", message, fix)
 
 
 def _check_files(schedule: Schedule, copies: FileCopies) -> Iterator[Problem]:

@@ -67,6 +67,21 @@ def excerpt(data: bytes, truncated: bool) -> Excerpt:
     return Excerpt(tail.decode(errors="replace"), exception, scanner.cause)
 
 
+def last_exception(log: bytes) -> str:
+    """Return the first line of the last uncaught exception and of its root cause, or "". The lines are not shortened."""
+    last, trace = _find_exception(log)
+    lines = [last[1], *_CAUSE.findall(trace)[-1:]] if last else []
+    return "\n".join(line.decode(errors="replace").rstrip() for line in lines)
+
+
+def _find_exception(log: bytes) -> tuple[re.Match[bytes] | None, bytes]:
+    """Return the last uncaught exception, and the stack trace that follows its line."""
+    exceptions = list(_EXCEPTION.finditer(log))
+    if not exceptions:
+        return None, b""
+    return exceptions[-1], _LOG_RECORD.split(log[exceptions[-1].end() :], maxsplit=1)[0]
+
+
 def _collapse_frames(log: bytes) -> bytes:
     """Replace each run of stack frames that are not the program's own with one line."""
     log = _FRAMEWORK_FRAMES.sub(lambda frames: b"\t... %d framework frame(s)\n" % frames[0].count(b"\n"), log)
@@ -75,11 +90,9 @@ def _collapse_frames(log: bytes) -> bytes:
 
 def _summarize_exception(log: bytes, tail_start: int) -> list[bytes]:
     """Return the lines of `Excerpt.exception`."""
-    exceptions = list(_EXCEPTION.finditer(log))
-    if not exceptions:
+    last, trace = _find_exception(log)
+    if last is None:
         return []
-    last = exceptions[-1]
-    trace = _LOG_RECORD.split(log[last.end() :], maxsplit=1)[0]
     is_in_tail = last.start() >= tail_start
     frames = [] if is_in_tail else _program_frames(last[0], trace)
     if _WORKER_EXIT in last[1] + trace:

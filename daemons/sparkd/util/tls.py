@@ -5,9 +5,13 @@ Code that cannot import this module calls ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT
 
 from __future__ import annotations
 
+import os
 import ssl
 from datetime import datetime
 from pathlib import Path
+
+#: The system's CA certificates on Debian, Red Hat and SUSE.
+SYSTEM_CA_FILES = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/ca-bundle.pem")
 
 
 def client_context(ca_file: Path | None, key_file: Path | None = None) -> ssl.SSLContext:
@@ -18,6 +22,13 @@ def client_context(ca_file: Path | None, key_file: Path | None = None) -> ssl.SS
     if key_file:
         context.load_cert_chain(key_file)
     return context
+
+
+def system_context() -> ssl.SSLContext:
+    """Return a context that trusts the system's CA certificates, even though the master's unit hides them for a faster start."""
+    if os.environ.get("SSL_CERT_FILE") != os.devnull:
+        return client_context(None)
+    return client_context(next((path for path in map(Path, SYSTEM_CA_FILES) if path.exists()), None))
 
 
 def server_context(key_file: Path, client_ca_file: Path | None = None) -> ssl.SSLContext:

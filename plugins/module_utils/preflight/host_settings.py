@@ -8,7 +8,12 @@ from fnmatch import fnmatchcase
 from pathlib import PurePosixPath
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import GROUPS, SERVICES, SPARK_GROUPS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import HEARTBEAT_URL, SCHEDULE_HEARTBEATS, Inventory
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import (
+    HEARTBEAT_URL,
+    NOTIFICATION_URLS,
+    SCHEDULE_HEARTBEATS,
+    Inventory,
+)
 
 #: These variables can differ between two runs that deploy the same cluster.
 IGNORED = (
@@ -65,6 +70,7 @@ CONCERNED_GROUPS = {
     "spark_backup_timer": _MASTERS,
     HEARTBEAT_URL: _MASTERS,
     SCHEDULE_HEARTBEATS: _MASTERS,
+    NOTIFICATION_URLS: _MASTERS,
     "spark_queues": _MASTERS,
     "spark_max_queued_drivers_per_user": _MASTERS,
     "spark_users_take_turns": _MASTERS,
@@ -106,7 +112,7 @@ def _portable_value(variable: str, value: object) -> object:
     """Return a variable's value without the controller's absolute directories, which differ between operators."""
     if variable in (HEARTBEAT_URL, "spark_catalog_password"):
         return bool(value)  # A user who can read a digest could otherwise test guesses of the secret.
-    if variable == SCHEDULE_HEARTBEATS:
+    if variable in (SCHEDULE_HEARTBEATS, NOTIFICATION_URLS):
         return sorted(map(str, value)) if isinstance(value, dict) else []
     if variable == "spark_extra_jars" and isinstance(value, list):
         return [_portable_entry({"src": entry} if isinstance(entry, str) else entry) for entry in value]

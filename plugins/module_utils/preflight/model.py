@@ -24,6 +24,7 @@ NOT_SHOWN = "(not shown)"
 #: This variable is a secret, although neither its name nor its format shows that.
 HEARTBEAT_URL = "monitoring_heartbeat_url"
 SCHEDULE_HEARTBEATS = "monitoring_schedule_heartbeats"
+NOTIFICATION_URLS = "spark_notification_urls"
 
 #: A name within this edit distance of a known name is considered a typo.
 MAX_EDITS = 2
@@ -160,7 +161,7 @@ class Inventory:
 
 def show(variable: str, value: Any) -> str:
     """Format a value for a message as truncated JSON. Secrets are hidden."""
-    if meant_by(variable, [HEARTBEAT_URL, SCHEDULE_HEARTBEATS]):
+    if meant_by(variable, [HEARTBEAT_URL, SCHEDULE_HEARTBEATS, NOTIFICATION_URLS]):
         return NOT_SHOWN
     try:
         text = json.dumps(value, ensure_ascii=False)

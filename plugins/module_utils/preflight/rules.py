@@ -22,6 +22,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight impo
     inheritance,
     launcher,
     meanings,
+    notifications,
     port_ranges,
     queues,
     security,
@@ -115,6 +116,7 @@ def check(inventory: Inventory) -> list[Problem]:
         *queues.check(inventory),
         *timers.check_backup(inventory),
         *timers.check_heartbeat(inventory),
+        *notifications.check(inventory),
     ]
     reported = {problem.variable for problem in found}
     found += [problem for problem in meanings.check(inventory) if problem.variable not in reported]

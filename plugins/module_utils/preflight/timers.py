@@ -28,7 +28,7 @@ def check_backup(inventory: Inventory) -> Iterator[Problem]:
 
 def check_heartbeat(inventory: Inventory) -> Iterator[Problem]:
     """Reject a heartbeat URL that is malformed, or that no master would request."""
-    for variable, check_value in ((HEARTBEAT_URL, _check_url), (SCHEDULE_HEARTBEATS, _check_schedules)):
+    for variable, check_value in ((HEARTBEAT_URL, check_url), (SCHEDULE_HEARTBEATS, _check_schedules)):
         configured = tuple(host for host in inventory.cluster_hosts() if inventory.get(host, variable))
         masters = [host for host in configured if host in inventory.members("spark_masters")]
         if configured and not masters:
@@ -39,7 +39,8 @@ def check_heartbeat(inventory: Inventory) -> Iterator[Problem]:
                 yield Problem(hosts, variable, NOT_SHOWN, problem, fix)
 
 
-def _check_url(url: object, subject: str = "The value") -> Iterator[tuple[str, str]]:
+def check_url(url: object, subject: str = "The value") -> Iterator[tuple[str, str]]:
+    """Yield the problem and the fix if a master cannot request a URL."""
     if not is_heartbeat_url(str(url).strip()):
         problem = f"{subject} must be an http:// or https:// URL without spaces or non-ASCII characters."
         yield problem, "use the form https://HOST/PATH, and percent-encode other characters."
@@ -51,7 +52,7 @@ def _check_schedules(urls: object) -> Iterator[tuple[str, str]]:
         yield "The value must map the names of schedules to URLs.", "use the form {nightly: https://HOST/PATH}."
         return
     for name, url in urls.items():
-        yield from _check_url(url, f"The value of {name}")
+        yield from check_url(url, f"The value of {name}")
 
 
 def _check_daemons(inventory: Inventory, master: str) -> Iterator[tuple[str, str]]:

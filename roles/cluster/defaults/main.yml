@@ -89,6 +89,7 @@ spark_recovery_shared: false
 spark_backup_timer: "{{ spark_daemons == 'sparkd' and spark_recovery_mode != 'NONE' }}"
 monitoring_heartbeat_url: "" # Secret URL that each master requests every 5 minutes while `sparkd check` passes.
 monitoring_schedule_heartbeats: {} # Maps the names of schedules to secret URLs.
+spark_notification_urls: {} # Maps names to secret webhook URLs.
 spark_zookeeper_dir: "{{ '/sparkd' if spark_daemons == 'sparkd' else '/spark' }}" # ZooKeeper path for the masters' state in mode ZOOKEEPER.
 spark_master_port: 7077 # RPC port of the master. It can be set per host. Sets SPARK_MASTER_PORT.
 spark_master_webui_port: 8080 # Port of the master's web UI and its /json/ endpoint. Sets SPARK_MASTER_WEBUI_PORT and spark.master.ui.port.

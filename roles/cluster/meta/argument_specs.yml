@@ -397,6 +397,11 @@ argument_specs:
           Maps the names of schedules to secret URLs. Each master requests a URL every 5 minutes while `sparkd check --schedule NAME`
           passes.
         type: dict
+      spark_notification_urls:
+        description: >-
+          Maps names to secret webhook URLs. The leader posts the failed and missed runs of a schedule to the URL that
+          `sparkd submit --notify NAME` selects. A change restarts no daemon.
+        type: dict
       spark_zookeeper_dir:
         description: >-
           ZooKeeper path for the masters' state in mode ZOOKEEPER. Defaults to /sparkd with sparkd and to /spark with Apache's daemons. Sets

@@ -32,10 +32,25 @@ _sparkd_place: >-
       | b64decode | from_json).identity | default('') }}
 
 _sparkd_secret_files: >-
-  {{ __sparkd_secrets | spark_ha.standalone.sparkd_secure_files(_sparkd_secure_host) if cluster_option.cluster_secure else
-     __sparkd_secrets | spark_ha.standalone.sparkd_secret_files(
-       spark_state_dir, sparkd_secrets_dir, spark_user, spark_group, cluster_is_master, cluster_is_worker)
-     + [{'path': sparkd_secrets_dir ~ '/spark.secret', 'state': 'absent'}] }}
+  {{ (__sparkd_secrets | spark_ha.standalone.sparkd_secure_files(_sparkd_secure_host) if cluster_option.cluster_secure else
+      __sparkd_secrets | spark_ha.standalone.sparkd_secret_files(
+        spark_state_dir, sparkd_secrets_dir, spark_user, spark_group, cluster_is_master, cluster_is_worker)
+      + [{'path': sparkd_secrets_dir ~ '/spark.secret', 'state': 'absent'}])
+     + _sparkd_notification_files }}
+# A master reads the file beside its cluster secret. A change of cluster_secure must leave no copy in the other directory.
+_sparkd_notification_files:
+  - path: "{{ sparkd_secrets_dir if cluster_option.cluster_secure else cluster_secure_secrets_dir }}/notification-urls"
+    state: absent
+  - >-
+    {{ {'path': cluster_master_secrets_dir ~ '/notification-urls'}
+       | combine(_sparkd_notification_file if cluster_is_master and cluster_option.spark_notification_urls else {'state': 'absent'}) }}
+_sparkd_notification_file:
+  secret_content: |
+    {% for name, url in cluster_option.spark_notification_urls.items() %}
+    {{ name }} {{ url | trim }}
+    {% endfor %}
+  group: "{{ cluster_master_group }}"
+  mode: "0640"
 _sparkd_secure_host:
   user: "{{ spark_user }}"
   group: "{{ spark_group }}"

@@ -63,6 +63,8 @@ def _read_options(argv: list[str]) -> SubmitOptions:
         submit_schedule.validate(options)
     elif options.time_zone is not None:
         raise UsageError('--time-zone requires --schedule, such as --schedule "0 2 * * *"')
+    elif options.notify is not None:
+        raise UsageError("--notify requires --schedule; to get the result of a single job, pass --wait")
     validate_job_fields(options)
     if options.kind == "command" and (options.properties_file or options.load_spark_defaults):
         raise UsageError("--properties-file and --load-spark-defaults require --jar or --py; a command does not read Spark properties")

@@ -91,6 +91,7 @@ class SubmitOptions:
     # The schedule. None means that the option is absent, so that an empty shell variable cannot start the job now.
     schedule: str | None
     time_zone: str | None
+    notify: str | None
 
     # Spark properties.
     conf: Sequence[str]

@@ -192,6 +192,7 @@ def _add_job_options(parser: argparse.ArgumentParser) -> None:
     )
     add("--schedule", metavar="CRON", help=about)
     add("--time-zone", metavar="ZONE", help="time zone of --schedule, such as Europe/Berlin (default: UTC)")
+    add("--notify", metavar="NAME", help="report the failed and missed runs of --schedule to this webhook of spark_notification_urls")
     add("--supervise", action="store_true", help="restart the driver if it fails or its worker is lost; attempts can overlap (see below)")
     about = "retry a failed driver up to N times; attempts never overlap. Even with 0, a drain or a worker's shutdown runs the job again"
     add("--retries", type=count(0, job_options.MAX_RETRIES), metavar="N", help=about)

@@ -29,7 +29,7 @@ def _expression_and_zone(options: SubmitOptions) -> tuple[str, str]:
 
 def validate(options: SubmitOptions) -> None:
     """Raise UsageError for an invalid schedule, before anything is built or uploaded."""
-    from ...schedules import cron, rules
+    from ...schedules import cron, notifications, rules
 
     try:
         cron.validate(*_expression_and_zone(options), int(time.time()))
@@ -43,6 +43,8 @@ def validate(options: SubmitOptions) -> None:
             )
     if not options.name:
         raise UsageError("--schedule requires --name, which identifies the schedule in later submissions; for example, pass --name nightly")
+    if options.notify is not None and name_problem(options.notify):
+        raise UsageError(notifications.INVALID_NAME)
     description = DriverDescription(
         options.kind, arguments=tuple(options.arguments), supervise=options.supervise, outputs=tuple(options.output), **options.job_fields
     )
@@ -65,7 +67,7 @@ def show_dry_run(options: SubmitOptions) -> None:
 def submit(options: SubmitOptions, description: Mapping[str, object], uploads: Uploads | None) -> int:
     """Create or update the schedule, and print the times of its next runs."""
     expression, zone = _expression_and_zone(options)
-    row = create_client(options.connection).put_schedule(options.name, expression, description, zone, uploads)
+    row = create_client(options.connection).put_schedule(options.name, expression, description, zone, uploads, notify=options.notify or "")
     if row["warning"]:
         warn(row["warning"])
     if "disconnect_timeout_s" not in options.job_fields:

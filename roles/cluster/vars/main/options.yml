@@ -129,6 +129,7 @@ cluster_option:
   spark_max_grace_period_s: "{{ spark_max_grace_period_s | spark_ha.standalone.typed('int', 'spark_max_grace_period_s') }}"
   spark_max_queued_drivers_per_user: "{{ spark_max_queued_drivers_per_user | spark_ha.standalone.typed('int', 'spark_max_queued_drivers_per_user') }}"
   spark_mirrors: "{{ spark_mirrors | spark_ha.standalone.typed('list', 'spark_mirrors') }}"
+  spark_notification_urls: "{{ spark_notification_urls | spark_ha.standalone.typed('dict', 'spark_notification_urls') }}"
   spark_oidc_operator_groups: "{{ spark_oidc_operator_groups | spark_ha.standalone.typed('list', 'spark_oidc_operator_groups') }}"
   spark_oidc_viewer_groups: "{{ spark_oidc_viewer_groups | spark_ha.standalone.typed('list', 'spark_oidc_viewer_groups') }}"
   spark_port_range: "{{ spark_port_range | spark_ha.standalone.typed('int', 'spark_port_range') }}"

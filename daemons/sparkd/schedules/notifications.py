@@ -1,0 +1,184 @@
+"""Selects the runs that a schedule reports, and computes their messages. master/notifications.py sends the messages."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from urllib.parse import urlencode
+
+from ..core import diagnosis, executor_failures
+from ..core.cluster import Cluster
+from ..core.entities import Driver
+from ..core.schedules import Result, Schedule, name_problem
+from ..core.states import DriverState
+from ..core.values import Json
+from ..shared.secret_keys import REDACTED, is_commonplace, is_redacted, leading_arguments, redact, redact_arguments, secrets_in
+from .rules import MISSED
+from .status import format_time
+
+#: The number of undelivered notifications that a schedule keeps. Older notifications are dropped.
+MAX_OUTBOX = 30
+#: Characters of a cause. Slack rejects a section of more than 3,000 characters.
+MAX_CAUSE = 2000
+#: Seconds before the first retry and the longest delay between two retries.
+FIRST_RETRY_S, MAX_RETRY_S = 2.0, 300.0
+#: A shorter value of an ordinary variable is not redacted, because it would also match parts of ordinary words.
+MIN_REDACTED_LENGTH = 4
+#: This error omits the value, which may be a secret URL.
+INVALID_NAME = "--notify takes the name of a URL in spark_notification_urls, such as data-team, and not the URL itself"
+#: Slack and Mattermost parse <...> even in a code block, and a backtick could end the block. Mattermost would display &lt; unchanged.
+_LOOKALIKES = str.maketrans("<>`", "\N{SINGLE LEFT-POINTING ANGLE QUOTATION MARK}\N{SINGLE RIGHT-POINTING ANGLE QUOTATION MARK}'")
+
+
+def destination_problem(name: str, known: Mapping[str, str]) -> str:
+    """Return why a schedule cannot notify a name, or ""."""
+    if name_problem(name):
+        return INVALID_NAME
+    if name in known:
+        return ""
+    fix = "add it to spark_notification_urls and run site.yml"
+    if not known:
+        return f"The leader has no notification URLs. To use the name {name}, {fix}."
+    return f"The leader has no notification URL with the name {name}. Use one of {', '.join(sorted(known))}, or {fix}."
+
+
+# The outbox
+
+
+def fill_outbox(stored: Schedule | None, changed: Schedule) -> Schedule:
+    """Add the failed and missed runs that the stored record lacks to the outbox. A schedule that notifies no URL has no outbox.
+
+    A killed run also counts, because its date is not processed, and the client that killed the run may not be its owner.
+    """
+    if not changed.notify:
+        return replace(changed, outbox=()) if changed.outbox else changed
+    if stored is None or stored.results == changed.results:
+        return changed
+    known = {_identity(result) for result in stored.results if result.state}
+    failed = [result for result in changed.results if result.state not in ("", DriverState.FINISHED) and _identity(result) not in known]
+    return replace(changed, outbox=(*changed.outbox, *failed)[-MAX_OUTBOX:])
+
+
+def _identity(result: Result) -> tuple[int, str]:
+    return result.scheduled_s, result.driver_id
+
+
+def remove_from_outbox(schedule: Schedule, delivered: Result) -> Schedule:
+    """Return a schedule without a delivered notification."""
+    return replace(schedule, outbox=tuple(result for result in schedule.outbox if result != delivered))
+
+
+def retry_delay_s(failures: int) -> float:
+    """Return the delay after a number of consecutive failed requests to one URL."""
+    return min(FIRST_RETRY_S * 2.0 ** min(failures - 1, 16), MAX_RETRY_S)
+
+
+# The cause
+
+
+def shows_stderr(schedule: Schedule, driver: Driver) -> bool:
+    """Return whether a cause may quote a run's stderr. After a deployment, the values that the run received are no longer known."""
+    return driver.state is DriverState.FAILED and driver.submitted_ms >= schedule.deployed_ms
+
+
+def describe_cause(result: Result, cluster: Cluster, stderr_cause: str, exception: str) -> str:
+    """Return the unredacted cause of a result. The last two arguments come from the driver's stderr, and may be empty."""
+    if result.state == MISSED:
+        return "No run was started in time, for example because the previous run was still active or the cluster had no leader."
+    driver = cluster.driver(result.driver_id)
+    if driver is None:
+        return "The cause is unknown, because the driver is no longer in the cluster's history."
+    applications = cluster.applications_of(driver.id)
+    lines = [
+        f"killed by {driver.killed_by}" if driver.killed_by else driver.message,
+        *diagnosis.combine(executor_failures.of_driver(driver, applications), stderr_cause, cluster.heaps_mb(driver, applications)),
+        exception,
+    ]
+    return "\n".join(filter(None, lines))
+
+
+def redact_cause(cause: str, submission: Mapping[str, Json]) -> str:
+    """Hide a submission's variables and secrets in a cause, and shorten the cause."""
+    # The values are replaced before the text is shortened, because a truncated value would no longer match.
+    forms = {form for value in _private_values(submission) for form in _printed_forms(value)}
+    for form in sorted(forms, key=len, reverse=True):
+        cause = cause.replace(form, "\0")
+    (cause,) = leading_arguments([cause], MAX_CAUSE)
+    return redact(cause.replace("\0", REDACTED))[: MAX_CAUSE + 1]
+
+
+def _private_values(submission: Mapping[str, Json]) -> Iterator[str]:
+    """Yield the values of a submission's variables, and the secrets in its properties and arguments."""
+    properties = submission.get("properties", {})
+    executor_variables = {key: value for key, value in properties.items() if key.startswith("spark.executorEnv.")}
+    for name, value in {**submission.get("environment", {}), **executor_variables}.items():
+        if is_redacted(name) or (len(value) >= MIN_REDACTED_LENGTH and not is_commonplace(value)):
+            yield value
+        yield from secrets_in(name, value)
+    yield from secrets_in("", properties)
+    for field in ("argv", "arguments", "java_options"):
+        arguments = submission.get(field, ())
+        for argument, shown in zip(arguments, redact_arguments(arguments), strict=True):
+            if shown == REDACTED:
+                yield argument
+            yield from secrets_in("", argument)
+
+
+def _printed_forms(value: str) -> set[str]:
+    """Return the texts in which an exception can show a value. Only the first line of an exception is quoted."""
+    lines = [line.strip() for line in value.splitlines() if len(line.strip()) >= MIN_REDACTED_LENGTH]
+    return {value, repr(value)[1:-1], json.dumps(value)[1:-1], *lines} - {""}
+
+
+# The message
+
+
+@dataclass(frozen=True, slots=True)
+class Site:
+    """The cluster's name, and the base URLs of its web UI. The first URL is preferred, and the others belong to the standbys."""
+
+    cluster_name: str
+    web_uis: Sequence[str]
+
+
+def build_message(schedule: Schedule, result: Result, cause: str, has_driver_page: bool, site: Site) -> dict[str, Json]:
+    """Return the body of a notification. Slack displays `blocks`, Mattermost displays `text`, and other programs read `run`."""
+    time = format_time(schedule, result.scheduled_s)
+    first_missed_time = None if result.first_s is None else format_time(schedule, result.first_s)
+    page = f"/driver/?{urlencode({'driverId': result.driver_id})}" if has_driver_page else f"/schedule/?name={schedule.name}"
+    urls = [web_ui + page for web_ui in site.web_uis]
+    runs = f"runs from {first_missed_time} to {time}" if first_missed_time else f"{'manual run' if result.manual else 'run'} for {time}"
+    summary = _as_plain_text(f"{result.state}: {schedule.name} on the cluster {site.cluster_name}, {runs}\n{cause}".strip())
+    links = _format_links(urls, "Open the run" if has_driver_page else "Open the schedule")
+    return {
+        "text": f"```\n{summary}\n```\n{links}",
+        # Slack would turn the URLs and host names in `text` into links, even in a code block.
+        "blocks": [
+            {"type": "section", "text": {"type": "plain_text", "text": summary, "emoji": False}},
+            {"type": "section", "text": {"type": "mrkdwn", "text": links, "verbatim": True}},
+        ],
+        "run": {
+            "cluster": site.cluster_name,
+            "schedule": schedule.name,
+            "scheduled_time": time,
+            "first_missed_time": first_missed_time,
+            "state": result.state,
+            "driver_id": result.driver_id,
+            "manual": result.manual,
+            "cause": cause,
+            "urls": urls,
+        },
+    }
+
+
+def _as_plain_text(text: str) -> str:
+    return re.sub(r"[\x00-\x09\x0b-\x1f\x7f-\x9f]", " ", text).translate(_LOOKALIKES)
+
+
+def _format_links(urls: Sequence[str], label: str) -> str:
+    """Return links in Slack's syntax, which Mattermost also accepts. The further links help if the leader's host is down later."""
+    first, *others = urls
+    fallbacks = ", ".join(f"<{url}|standby {number}>" for number, url in enumerate(others, 1))
+    return f"<{first}|{label}> (after a failover: {fallbacks})" if others else f"<{first}|{label}>"

@@ -1,0 +1,260 @@
+"""A real master delivers the notifications of its schedules to a webhook server."""
+
+import asyncio
+import json
+import logging
+import os
+from dataclasses import replace
+
+import pytest
+from certificates import Authority
+from polling import NEVER_S, until
+from schedule_world import JOB, NIGHTLY, time_of
+from webhooks import SECRET, Webhook, write_urls
+
+from sparkd.check import heartbeat
+from sparkd.client import Refused
+from sparkd.coordination.api import MasterAddress
+from sparkd.core.features import BACKFILLS, MASTER_FEATURES
+from sparkd.http import api
+from sparkd.master import notifications
+from sparkd.util import tls
+
+OPTIONS = ["--name", "nightly", "--timeout", "3h"]
+
+
+@pytest.fixture
+def hook():
+    with Webhook() as hook:
+        yield hook
+
+
+@pytest.fixture
+def world(stopped_world, hook, monkeypatch, caplog):
+    """A cluster with the URL `team`. Only `send` starts requests, and no log line or record may have a URL."""
+    world = stopped_world
+    caplog.set_level(logging.DEBUG)
+    monkeypatch.setattr(notifications, "CHECK_S", NEVER_S)
+    monkeypatch.setattr(notifications, "boot_s", lambda: world.now_s)
+    world.changes["notification_urls_file"] = world.directory / "urls"
+    write_urls(world.directory / "urls", team=hook.url)
+    world.start()
+    yield world
+    assert not [record for record in caplog.get_records("call") if SECRET in logging.Formatter().format(record)]
+    assert SECRET not in world.stored_text()
+
+
+def deploy(world, name="nightly", notify="team"):
+    return world.client().put_schedule(name, NIGHTLY, JOB, notify=notify)
+
+
+def fail(world, day=1):
+    world.at("02:00", day)
+    world.finish("FAILED")
+    world.at("02:01", day)
+
+
+def send(world, wait=True):
+    """Start the requests that are due, and return their number."""
+
+    async def check():
+        tasks = world.leader.notifications.check()
+        await asyncio.gather(*(tasks if wait else ()))
+        await world.leader.barrier()
+        return len(tasks)
+
+    return world.run(check())
+
+
+def reported(hook):
+    return [(message["run"]["scheduled_time"], message["run"]["state"]) for message in hook.accepted]
+
+
+def problem(world):
+    """Return the message of the schedule's only problem with notifications, or ""."""
+    status = world.status()
+    assert SECRET not in json.dumps(status)
+    (message,) = [one["message"] for one in status["problems"] if one["code"].startswith("schedule_notify")] or [""]
+    return message
+
+
+def test_failed_missed_and_killed_runs_are_reported_once(world, hook):
+    deploy(world)
+    fail(world)
+    world.at("02:00", day=3)
+    world.finish()
+    manual = world.client().run_schedule("nightly", "again", "2027-01-01")["id"]
+    world.client().kill(manual)
+    world.finish("KILLED")
+    world.at("03:00", day=3)
+    assert [send(world) for _ in range(4)] == [1, 1, 1, 0]
+    assert reported(hook) == [(time_of("02:00"), "FAILED"), (time_of("02:00", 2), "MISSED"), (time_of("02:00"), "KILLED")]
+    killed = hook.accepted[-1]["run"]
+    assert killed["manual"] and killed["cause"].startswith("killed by ")
+    assert killed["urls"] == [f"{world.leader.address().web_ui}/driver/?driverId={manual}"]
+    assert hook.headers["Content-Type"] == "application/json"
+    world.fail_over()
+    world.at("04:00", day=3)
+    assert send(world) == 0
+
+
+def test_a_failure_is_retried_with_backoff_through_a_deployment_and_a_failover(world, hook):
+    deploy(world)
+    fail(world)
+    hook.status = 500
+    attempts = []
+    for _ in range(8):
+        attempts.append(send(world))
+        world.now_s += 1
+    assert attempts == [1, 0, 1, 0, 0, 0, 1, 0]
+    assert problem(world) == "the leader cannot deliver 1 notification(s) of the schedule nightly to team (HTTP 500)"
+    assert world.problems()["schedule_notify_failed"] is False
+    deploy(world)
+    world.fail_over()
+    hook.status = 200
+    send(world)
+    assert reported(hook) == [(time_of("02:00"), "FAILED")] and problem(world) == ""
+
+
+def test_a_rejected_message_does_not_block_the_next_message(world, hook):
+    deploy(world)
+    fail(world)
+    fail(world, day=2)
+    hook.status = 400
+    send(world)
+    hook.status = 200
+    world.now_s += 2
+    send(world)
+    assert reported(hook) == [(time_of("02:00", 2), "FAILED")]
+
+
+@pytest.mark.parametrize("status", [301, 302, 303, 307, 308])
+def test_a_redirect_is_not_followed(world, hook, status):
+    deploy(world)
+    fail(world)
+    hook.status = status
+    send(world)
+    assert len(hook.requests) == 1 and f"(HTTP {status})" in problem(world)
+
+
+def test_a_hanging_server_delays_no_run_and_no_other_destination(world, hook, monkeypatch):
+    monkeypatch.setattr(heartbeat, "TIMEOUT_S", NEVER_S)
+    with Webhook(hangs=True) as hanging:
+        write_urls(world.directory / "urls", hanging=hanging.url, team=hook.url)
+        deploy(world, "first", "hanging")
+        deploy(world)
+        fail(world)
+        assert send(world, wait=False) == 2
+        until(lambda: hanging.requests and not world.leader.cluster().schedules["nightly"].outbox)
+        fail(world, day=2)
+        assert send(world) == 1
+        assert len(world.drivers()) == 4 and len(hook.accepted) == 2 and len(hanging.requests) == 1
+
+
+def test_a_timeout_is_a_problem_until_the_url_is_corrected(world, hook, monkeypatch):
+    with Webhook(hangs=True) as hanging, monkeypatch.context() as patch:
+        patch.setattr(heartbeat, "TIMEOUT_S", 0.2)
+        write_urls(world.directory / "urls", team=hanging.url)
+        deploy(world)
+        fail(world)
+        send(world)
+    assert "no response within 0.2 s" in problem(world)
+    write_urls(world.directory / "urls", team=hook.url.replace("://", "://ada:pw@"))
+    send(world)
+    assert len(hook.accepted) == 1 and hook.headers["Authorization"] == "Basic YWRhOnB3"
+
+
+@pytest.mark.parametrize("damage", ["renamed", "deleted", "readable", "malformed"])
+def test_a_name_without_a_url_is_a_problem_and_keeps_its_notifications(world, hook, damage):
+    deploy(world)
+    path = world.directory / "urls"
+    {
+        "renamed": lambda: write_urls(path, other=hook.url),
+        "deleted": path.unlink,
+        "readable": lambda: path.chmod(0o644),
+        "malformed": lambda: path.write_text(hook.url),
+    }[damage]()
+    assert world.problems() == {"schedule_notify_unknown": False}
+    fail(world)
+    assert send(world) == 0 and "no notification URL with that name" in problem(world)
+    write_urls(path, team=hook.url)
+    send(world)
+    assert len(hook.accepted) == 1 and problem(world) == ""
+
+
+def test_a_deployment_without_notify_discards_the_outbox(world):
+    deploy(world)
+    fail(world)
+    deploy(world, notify="")
+    fail(world, day=2)
+    deploy(world)
+    assert send(world) == 0
+
+
+def test_tls_is_verified_with_the_systems_certificates_although_the_unit_hides_them(world, monkeypatch):
+    ca, other = Authority(world.directory), Authority(world.directory, "other")
+    monkeypatch.setenv("SSL_CERT_FILE", os.devnull)
+    deploy(world)
+    fail(world)
+    with Webhook(context=tls.server_context(ca.issue("hook"))) as hook:
+        write_urls(world.directory / "urls", team=hook.url)
+        monkeypatch.setattr(tls, "SYSTEM_CA_FILES", (str(other.file),))
+        send(world)
+        assert "CERTIFICATE_VERIFY_FAILED" in problem(world) and not hook.requests
+        monkeypatch.setattr(tls, "SYSTEM_CA_FILES", (f"{world.directory}/missing", str(ca.file)))
+        world.now_s += 2
+        send(world)
+        assert len(hook.accepted) == 1
+
+
+def test_the_link_uses_the_public_url_of_the_web_ui(world, hook):
+    world.changes["web"] = replace(world.leader.settings.web, proxy="https://spark.example.org/prod")
+    world.fail_over()
+    deploy(world)
+    world.at("02:00", day=2)
+    send(world)
+    assert hook.accepted[0]["run"]["urls"] == ["https://spark.example.org/prod/schedule/?name=nightly"]
+
+
+def test_the_command_stores_and_shows_the_name(world, capsys):
+    assert world.sparkd("submit", "--schedule", NIGHTLY, *OPTIONS, "--notify", "team", "--", "true") == 0
+    assert world.sparkd("schedule", "show", "nightly") == 0
+    assert ["notify", "team"] in map(str.split, capsys.readouterr().out.splitlines())
+
+
+@pytest.mark.parametrize(
+    ("options", "code", "advice"),
+    [
+        (["--notify", "team"], 2, "--notify requires --schedule"),
+        (["--schedule", NIGHTLY, "--notify", ""], 2, "takes the name"),
+        (["--schedule", NIGHTLY, "--notify", f"https://chat.invalid/{SECRET}"], 2, "not the URL itself"),
+        (["--schedule", NIGHTLY, "--notify", "taem"], 1, "Use one of team,"),
+    ],
+)
+def test_the_command_rejects_an_unusable_name(world, capsys, options, code, advice):
+    assert world.sparkd("submit", *OPTIONS, *options, "--", "true") == code
+    error = capsys.readouterr().err
+    assert advice in error and SECRET not in error and not world.exists() and not world.drivers()
+
+
+def test_the_leader_does_not_repeat_a_url_that_is_sent_as_a_name(world, hook):
+    with pytest.raises(Refused, match="not the URL itself") as rejection:
+        deploy(world, notify=hook.url)
+    assert SECRET not in str(rejection.value)
+
+
+def test_notifications_are_rejected_while_an_older_master_could_lead(world, monkeypatch):
+    features = tuple(feature for feature in MASTER_FEATURES if feature != BACKFILLS)
+    monkeypatch.setattr(world.leader._engine, "masters", lambda: (MasterAddress("old", 7077, features=features),))
+    with pytest.raises(Refused, match="would ignore --notify"):
+        deploy(world)
+    assert deploy(world, notify="")["created"]
+
+
+def test_an_older_leader_gets_the_field_only_if_it_is_set(world, monkeypatch):
+    read_body = api._Api._body
+    monkeypatch.setattr(api._Api, "_body", lambda self, request, known, *more: read_body(self, request, known - {"notify"}, *more))
+    world.fail_over()
+    with pytest.raises(Refused, match="The leader runs an older sparkd"):
+        deploy(world)
+    assert deploy(world, notify="")["created"]

@@ -1,0 +1,94 @@
+"""The outbox, the redaction and the format of notifications."""
+
+import re
+from dataclasses import replace
+
+import pytest
+
+from sparkd.core.entities import Driver
+from sparkd.core.schedules import Result, Schedule
+from sparkd.core.states import DriverState
+from sparkd.core.values import DriverDescription
+from sparkd.schedules import notifications
+from sparkd.schedules.notifications import MAX_CAUSE, MAX_OUTBOX, Site
+from sparkd.util.stderr_excerpt import last_exception
+
+NIGHTLY = Schedule("nightly", "0 2 * * *", "Europe/Berlin", {}, notify="team")
+SITE = Site("prod", ["https://m1:8080", "https://m2:8080"])
+TONIGHT_S = 1798765200
+FAILED = Result(TONIGHT_S, "FAILED", "driver-1")
+
+
+def test_each_result_that_did_not_finish_enters_the_outbox_once():
+    states = ("FINISHED", "", "FAILED", "ERROR", "KILLED", "UNKNOWN", "MISSED")
+    stored = replace(NIGHTLY, results=(FAILED, Result(TONIGHT_S, "", "driver-2")))
+    results = (FAILED, *(Result(TONIGHT_S, state, f"driver-{number}") for number, state in enumerate(states) if number != 1))
+    filled = notifications.fill_outbox(stored, replace(stored, results=(*results, Result(TONIGHT_S, "", "driver-9"))))
+    assert [(result.driver_id, result.state) for result in filled.outbox] == [(f"driver-{n}", states[n]) for n in range(2, 7)]
+    assert notifications.fill_outbox(filled, replace(filled, results=results)).outbox == filled.outbox
+
+
+def test_a_full_outbox_drops_its_oldest_entry():
+    stored = replace(NIGHTLY, outbox=tuple(Result(number, "MISSED") for number in range(MAX_OUTBOX)))
+    assert notifications.fill_outbox(stored, replace(stored, results=(FAILED,))).outbox == (*stored.outbox[1:], FAILED)
+
+
+def test_the_delay_doubles_up_to_five_minutes():
+    assert [notifications.retry_delay_s(failures) for failures in (1, 2, 8, 9, 10**6)] == [2, 4, 256, 300, 300]
+
+
+@pytest.mark.parametrize(
+    ("submission", "cause", "expected"),
+    [
+        ({"environment": {"DB": "orders-db"}}, "no host orders-db", "no host (redacted)"),
+        ({"environment": {"DEBUG": "1", "REGION": "eu", "TLS": "true"}}, "exit code 1 in a queue, true", "exit code 1 in a queue, true"),
+        ({"environment": {"PIN_PASSWORD": "42"}}, "wrong: 42", "wrong: (redacted)"),
+        ({"environment": {"A": "abcd", "B": "abcdefgh"}}, "abcdefgh", "(redacted)"),
+        ({"environment": {"A": "first line\nsecond line"}}, "ValueError: first line", "ValueError: (redacted)"),
+        ({"environment": {"A": "a\\b'c"}}, r"""KeyError: "a\\b'c" """, 'KeyError: "(redacted)" '),
+        ({"environment": {"DB": "postgresql://ada:s3cr3t@db/x"}}, "wrong: s3cr3t", "wrong: (redacted)"),
+        ({"properties": {"spark.executorEnv.A": "abcd", "spark.db.password": "efgh"}}, "abcd efgh", "(redacted) (redacted)"),
+        ({"argv": ["load", "--password", "abcd", "--token=efgh"]}, "load abcd efgh", "load (redacted) (redacted)"),
+        ({}, "cannot open https://ada:abcd@host/a?sig=efgh", "cannot open https://(redacted)@host/a?(redacted)"),
+        ({"environment": {"A": "q" * 20}}, "." * (MAX_CAUSE - 10) + "q" * 20, "." * (MAX_CAUSE - 10) + "(redacted)"),
+        ({}, "." * 10**5, "." * MAX_CAUSE + "…"),
+    ],
+    ids=lambda value: str(value)[:30],
+)
+def test_a_cause_hides_the_submissions_values(submission, cause, expected):
+    assert notifications.redact_cause(cause, submission) == expected
+
+
+def test_stderr_is_quoted_only_if_the_runs_variables_are_known():
+    driver = Driver("driver-1", 1, DriverDescription("command"), 5000, DriverState.FAILED)
+    assert notifications.shows_stderr(replace(NIGHTLY, deployed_ms=4000), driver)
+    assert not notifications.shows_stderr(replace(NIGHTLY, deployed_ms=6000), driver)
+
+
+def test_the_last_exception_is_complete_and_has_its_root_cause():
+    error = f"py4j.protocol.Py4JJavaError: {'x' * 5000}"
+    log = f'Traceback (most recent call last):\n  File "a.py"\n{error}\n: A\n\tat a\nCaused by: B\n\tat b\n27/01/01 INFO stopped\n'
+    assert last_exception(log.encode()) == f"{error}\nCaused by: B"
+    assert last_exception(b"no exception\n") == ""
+
+
+def test_users_text_stays_inside_a_code_block_and_a_plain_text_section():
+    cause = "```\n@channel <!here> <@U123> <https://evil.invalid|click> [a](https://evil.invalid) *b* \x1b[31m\r```"
+    message = notifications.build_message(NIGHTLY, FAILED, cause, True, SITE)
+    before, quoted, links = message["text"].split("```")
+    assert before == "" and "@channel" in quoted and not re.search("[<>`\x1b\r]", quoted)
+    page = "/driver/?driverId=driver-1"
+    assert links == f"\n<https://m1:8080{page}|Open the run> (after a failover: <https://m2:8080{page}|standby 1>)"
+    assert [(block["text"]["type"], block["text"]["text"]) for block in message["blocks"]] == [
+        ("plain_text", quoted.strip()),
+        ("mrkdwn", links.strip()),
+    ]
+    assert message["run"]["cause"] == cause and message["run"]["scheduled_time"] == "2027-01-01T02:00:00+01:00"
+
+
+def test_missed_runs_link_to_the_schedule():
+    missed = Result(TONIGHT_S, "MISSED", first_s=TONIGHT_S - 86400)
+    assert notifications.build_message(NIGHTLY, missed, "", False, Site("prod", ["https://spark"]))["text"] == (
+        "```\nMISSED: nightly on the cluster prod, runs from 2026-12-31T02:00:00+01:00 to 2027-01-01T02:00:00+01:00\n```\n"
+        "<https://spark/schedule/?name=nightly|Open the schedule>"
+    )
