@@ -46,3 +46,12 @@
         done
         test ! -e /var/lib/spark-master/sparkd/last-backup.json
       changed_when: false
+
+    - name: Verify that the leader has the notification URLs, and that only the masters' account can read them
+      when: "'spark_masters' in group_names"
+      ansible.builtin.shell: |
+        set -ex
+        test "$(stat -c %U:%G:%a /etc/spark-master/notification-urls)" = root:spark-master:640
+        submit='sparkd submit --schedule "0 2 * * *" --name nightly --timeout 1h --notify unknown -- true'
+        case "$(runuser -l spark-alice -c "$submit" 2>&1)" in *"Use one of molecule,"*) ;; *) exit 1;; esac
+      changed_when: false

@@ -15,8 +15,8 @@ from ansible.parsing.vault import VaultLib, VaultSecret
 from inventories import SMALL_CLUSTER
 from playing import ROOT, run
 
-from sparkd.check import heartbeat
 from sparkd.config.files import secret
+from sparkd.config.named_urls import read_named_urls
 from sparkd.config.values import token_key
 from sparkd.coordination import backup_directory
 from sparkd.coordination.counter import Counter
@@ -178,4 +178,4 @@ def test_the_heartbeats_of_schedules_need_no_url_for_the_cluster(master: Master)
     master.execute("spark-heartbeat.service", "ExecStartPre")
     (command,) = master.settings("spark-heartbeat.service", "ExecStart")
     assert command[1:] == ["check", "--schedule-heartbeats-file", f"{master.root}/run/schedules"]
-    assert heartbeat.read_schedule_urls(master.root / "run/schedules") == {"nightly": URL}
+    assert read_named_urls(master.root / "run/schedules") == {"nightly": URL}

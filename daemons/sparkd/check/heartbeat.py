@@ -2,22 +2,16 @@
 
 from __future__ import annotations
 
-import base64
 import http.client
-import os
-import socket
-import ssl
-import urllib.error
 import urllib.request
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from urllib.parse import unquote_to_bytes, urlsplit
 
 from ..config.files import FileProblem, private_text
-from ..core.schedules import name_problem
 from ..shared.health import Problem, is_heartbeat_url
 from ..util.background import in_background
+from ..util.secret_urls import build_request, describe_error
 from ..util.tls import client_context
 
 TIMEOUT_S = 10.0
@@ -30,19 +24,6 @@ def read_url(path: Path) -> str:
     if not is_heartbeat_url(url):
         raise FileProblem(f"{path} must contain one http:// or https:// URL; percent-encode spaces and non-ASCII characters")
     return url
-
-
-def read_schedule_urls(path: Path) -> dict[str, str]:
-    """Return the URL of each schedule in a file whose lines have the form NAME URL. Raises FileProblem."""
-    urls = {}
-    for number, line in enumerate(private_text(path).splitlines(), 1):
-        words = line.split()
-        if not words or words[0].startswith("#"):
-            continue
-        if len(words) != 2 or name_problem(words[0]) or not is_heartbeat_url(words[1]) or words[0] in urls:
-            raise FileProblem(f"{path}, line {number}: expected NAME URL, with a unique name and an http:// or https:// URL")
-        urls[words[0]] = words[1]
-    return urls
 
 
 def send_for_schedules(urls: Mapping[str, str]) -> list[Problem]:
@@ -58,39 +39,9 @@ def send(url: str, source: str = "the URL in the file of --heartbeat-url-file") 
         in_background(lambda: _request(url)).result(TIMEOUT_S)
     except (OSError, ValueError, http.client.HTTPException) as error:
         fix = f"check {source}, and that this host can reach the URL"
-        return [Problem("heartbeat_failed", "", f"the heartbeat request failed: {describe_error(error)}", fix)]
+        return [Problem("heartbeat_failed", "", f"the heartbeat request failed: {describe_error(error, TIMEOUT_S)}", fix)]
     return []
-
-
-def build_request(url: str) -> urllib.request.Request:
-    """Return a request that sends the URL's login, if there is one, as basic authentication."""
-    parts = urlsplit(url)
-    login, _, address = parts.netloc.rpartition("@")
-    # Some services reject urllib's own user agent.
-    request = urllib.request.Request(parts._replace(netloc=address).geturl(), headers={"User-Agent": "sparkd"})  # noqa: S310 HTTP only
-    if login:
-        request.add_unredirected_header("Authorization", f"Basic {base64.b64encode(unquote_to_bytes(login)).decode()}")
-    return request
 
 
 def _request(url: str) -> None:
     urllib.request.urlopen(build_request(url), timeout=TIMEOUT_S, context=client_context(None)).close()  # noqa: S310 HTTP only
-
-
-def describe_error(error: object) -> str:
-    """Return the kind of an error. The exception's own text can contain the URL."""
-    match error:
-        case urllib.error.HTTPError():
-            error.close()
-            return f"HTTP {error.code}"
-        case urllib.error.URLError():
-            return describe_error(error.reason)
-        case TimeoutError():
-            return f"no response within {TIMEOUT_S:g} s"
-        case ssl.SSLError():
-            return f"TLS error {error.reason}"
-        case socket.gaierror():
-            return "the host name cannot be resolved"
-        case OSError() if error.errno:
-            return os.strerror(error.errno)
-    return "the server or the proxy sent no valid response"

@@ -13,6 +13,7 @@ from ..check import heartbeat, rules
 from ..check.queries import MasterReport, query_cluster
 from ..check.schedules import schedule_problems
 from ..client.rest import Client
+from ..config.named_urls import read_named_urls
 from ..core.schedules import name_problem
 from ..shared.expiry import DAY_S, WARNING_S
 from ..shared.health import Problem
@@ -29,7 +30,7 @@ def run(argv: list[str]) -> int:
     """Check the cluster or one schedule, and print the result."""
     args = _parse(argv)
     url = heartbeat.read_url(args.heartbeat_url_file) if args.heartbeat_url_file else ""
-    schedule_urls = heartbeat.read_schedule_urls(args.schedule_heartbeats_file) if args.schedule_heartbeats_file else {}
+    schedule_urls = read_named_urls(args.schedule_heartbeats_file) if args.schedule_heartbeats_file else {}
     client = create_client(args)
     masters: list[MasterReport] = []
     if args.schedule:

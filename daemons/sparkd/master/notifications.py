@@ -15,8 +15,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from ..check import heartbeat
 from ..config.files import FileProblem
+from ..config.named_urls import read_named_urls
 from ..core.schedules import Result, Schedule
 from ..core.values import Json
 from ..errors import NotAlive, ScheduleError
@@ -24,6 +24,7 @@ from ..http.interfaces import MasterInterface
 from ..schedules import notifications
 from ..util.background import in_background
 from ..util.clock import boot_s
+from ..util.secret_urls import build_request, describe_error
 from ..util.tasks import Tasks
 from ..util.tls import system_context
 
@@ -31,6 +32,8 @@ log = logging.getLogger(__name__)
 
 #: Seconds between two checks of the outboxes. A check starts at most one request to each URL, as Slack's rate limit requires.
 CHECK_S = 1.0
+#: Seconds within which a server must respond.
+TIMEOUT_S = 10.0
 
 
 class UrlsFile:
@@ -53,7 +56,7 @@ class UrlsFile:
         if version != self._version:
             self._version = version
             try:
-                self._urls = heartbeat.read_schedule_urls(self._path)
+                self._urls = read_named_urls(self._path)
             except FileProblem as error:
                 self._urls = {}
                 log.error("event=notification_urls_invalid why=%s", json.dumps(str(error)))
@@ -159,11 +162,11 @@ class Notifications:
 
 
 async def _post(url: str, message: Mapping[str, Json]) -> str:
-    """Post a message within heartbeat.TIMEOUT_S. Return the kind of the error, or ""."""
+    """Post a message within TIMEOUT_S. Return the kind of the error, or ""."""
     # The default executor is not used, because hung requests would occupy its few threads.
     request = asyncio.wrap_future(in_background(lambda: _request(url, json.dumps(message).encode())))
-    await asyncio.wait([request], timeout=heartbeat.TIMEOUT_S)
-    return request.result() if request.done() else heartbeat.describe_error(TimeoutError())
+    await asyncio.wait([request], timeout=TIMEOUT_S)
+    return request.result() if request.done() else describe_error(TimeoutError(), TIMEOUT_S)
 
 
 class _NoRedirects(urllib.request.HTTPRedirectHandler):
@@ -178,10 +181,10 @@ class _NoRedirects(urllib.request.HTTPRedirectHandler):
 def _request(url: str, body: bytes) -> str:
     """Send a request, and read only the response's status and headers. Return the kind of the error, or ""."""
     try:
-        request = heartbeat.build_request(url)
+        request = build_request(url)
         request.add_header("Content-Type", "application/json")
         opener = urllib.request.build_opener(_NoRedirects, urllib.request.HTTPSHandler(context=system_context()))
-        opener.open(request, body, heartbeat.TIMEOUT_S).close()
+        opener.open(request, body, TIMEOUT_S).close()
     except (OSError, ValueError, http.client.HTTPException) as error:
-        return heartbeat.describe_error(error)
+        return describe_error(error, TIMEOUT_S)
     return ""

@@ -10,6 +10,7 @@ from pathlib import Path
 #: Pattern of files -> pattern of the secrets in them. The last line of a private key's text may be short, so the second line is used.
 PATTERNS = {
     "etc/spark-master/*": r"\$2[aby]\$\S{56}|^[\w.-]{16,}",
+    "etc/spark-master/notification-urls": r"http\S+",
     "var/lib/spark/secrets/*": r"^[\w.-]{16,}",
     "etc/spark/operator.token": r"\S+",
     "etc/spark-ha/access/token": r"\S+",

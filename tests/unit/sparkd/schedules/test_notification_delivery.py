@@ -12,7 +12,6 @@ from polling import NEVER_S, until
 from schedule_world import JOB, NIGHTLY, time_of
 from webhooks import SECRET, Webhook, write_urls
 
-from sparkd.check import heartbeat
 from sparkd.client import Refused
 from sparkd.coordination.api import MasterAddress
 from sparkd.core.features import BACKFILLS, MASTER_FEATURES
@@ -138,7 +137,7 @@ def test_a_redirect_is_not_followed(world, hook, status):
 
 
 def test_a_hanging_server_delays_no_run_and_no_other_destination(world, hook, monkeypatch):
-    monkeypatch.setattr(heartbeat, "TIMEOUT_S", NEVER_S)
+    monkeypatch.setattr(notifications, "TIMEOUT_S", NEVER_S)
     with Webhook(hangs=True) as hanging:
         write_urls(world.directory / "urls", hanging=hanging.url, team=hook.url)
         deploy(world, "first", "hanging")
@@ -153,7 +152,7 @@ def test_a_hanging_server_delays_no_run_and_no_other_destination(world, hook, mo
 
 def test_a_timeout_is_a_problem_until_the_url_is_corrected(world, hook, monkeypatch):
     with Webhook(hangs=True) as hanging, monkeypatch.context() as patch:
-        patch.setattr(heartbeat, "TIMEOUT_S", 0.2)
+        patch.setattr(notifications, "TIMEOUT_S", 0.2)
         write_urls(world.directory / "urls", team=hanging.url)
         deploy(world)
         fail(world)

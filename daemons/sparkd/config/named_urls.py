@@ -1,0 +1,22 @@
+"""Reads a private file of secret URLs with names, for the heartbeats of schedules and for notifications."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from ..core.schedules import name_problem
+from ..shared.health import is_heartbeat_url
+from .files import FileProblem, private_text
+
+
+def read_named_urls(path: Path) -> dict[str, str]:
+    """Return the URLs by name from a file whose lines have the form NAME URL. Raises FileProblem."""
+    urls = {}
+    for number, line in enumerate(private_text(path).splitlines(), 1):
+        words = line.split()
+        if not words or words[0].startswith("#"):
+            continue
+        if len(words) != 2 or name_problem(words[0]) or not is_heartbeat_url(words[1]) or words[0] in urls:
+            raise FileProblem(f"{path}, line {number}: expected NAME URL, with a unique name and an http:// or https:// URL")
+        urls[words[0]] = words[1]
+    return urls

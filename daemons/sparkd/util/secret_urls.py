@@ -1,0 +1,41 @@
+"""Builds the requests to URLs that are secrets, and describes their errors without any part of the URL."""
+
+from __future__ import annotations
+
+import base64
+import os
+import socket
+import ssl
+import urllib.error
+import urllib.request
+from urllib.parse import unquote_to_bytes, urlsplit
+
+
+def build_request(url: str) -> urllib.request.Request:
+    """Return a request that sends the URL's login, if there is one, as basic authentication."""
+    parts = urlsplit(url)
+    login, _, address = parts.netloc.rpartition("@")
+    # Some services reject urllib's own user agent.
+    request = urllib.request.Request(parts._replace(netloc=address).geturl(), headers={"User-Agent": "sparkd"})  # noqa: S310 HTTP only
+    if login:
+        request.add_unredirected_header("Authorization", f"Basic {base64.b64encode(unquote_to_bytes(login)).decode()}")
+    return request
+
+
+def describe_error(error: object, timeout_s: float) -> str:
+    """Return the kind of an error. The exception's own text can contain the URL."""
+    match error:
+        case urllib.error.HTTPError():
+            error.close()
+            return f"HTTP {error.code}"
+        case urllib.error.URLError():
+            return describe_error(error.reason, timeout_s)
+        case TimeoutError():
+            return f"no response within {timeout_s:g} s"
+        case ssl.SSLError():
+            return f"TLS error {error.reason}"
+        case socket.gaierror():
+            return "the host name cannot be resolved"
+        case OSError() if error.errno:
+            return os.strerror(error.errno)
+    return "the server or the proxy sent no valid response"
