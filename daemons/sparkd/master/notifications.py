@@ -148,8 +148,9 @@ class Notifications:
         driver = cluster.driver(result.driver_id)
         tail = await stderr_tail(self._master, driver) if driver and notifications.shows_stderr(schedule, driver) else Tail()
         cause = notifications.describe_cause(result, cluster, tail.cause, tail.error)
+        arguments = (*driver.description.argv, *driver.description.arguments) if driver else ()
         # The search for many variables in a long exception must not delay the lease's renewal.
-        cause = await asyncio.to_thread(notifications.redact_cause, cause, schedule.submission)
+        cause = await asyncio.to_thread(notifications.redact_cause, cause, schedule.submission, arguments)
         return notifications.build_message(schedule, result, cause, driver is not None, self._site())
 
     def _site(self) -> notifications.Site:

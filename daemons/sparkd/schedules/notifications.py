@@ -15,7 +15,7 @@ from ..core.schedules import Result, Schedule, name_problem
 from ..core.states import DriverState
 from ..core.values import Json
 from ..shared.secret_keys import REDACTED, is_commonplace, is_redacted, leading_arguments, redact, redact_arguments, secrets_in
-from .rules import MISSED
+from .history import MISSED
 from .status import format_time
 
 #: The number of undelivered notifications that a schedule keeps. Older notifications are dropped.
@@ -56,13 +56,15 @@ def fill_outbox(stored: Schedule | None, changed: Schedule) -> Schedule:
         return replace(changed, outbox=()) if changed.outbox else changed
     if stored is None or stored.results == changed.results:
         return changed
-    known = {_identity(result) for result in stored.results if result.state}
-    failed = [result for result in changed.results if result.state not in ("", DriverState.FINISHED) and _identity(result) not in known]
-    return replace(changed, outbox=(*changed.outbox, *failed)[-MAX_OUTBOX:])
+    failed = [result for result in changed.results if result.state not in ("", DriverState.FINISHED)]
+    added = [result for result in failed if not any(_includes(known, result) for known in stored.results)]
+    return replace(changed, outbox=(*changed.outbox, *added)[-MAX_OUTBOX:])
 
 
-def _identity(result: Result) -> tuple[int, str]:
-    return result.scheduled_s, result.driver_id
+def _includes(known: Result, result: Result) -> bool:
+    """Return whether a stored entry already has a result. A manual run splits a range of missed occurrences into several entries."""
+    first_s = known.scheduled_s if known.first_s is None else known.first_s
+    return bool(known.state) and known.driver_id == result.driver_id and first_s <= result.scheduled_s <= known.scheduled_s
 
 
 def remove_from_outbox(schedule: Schedule, delivered: Result) -> Schedule:
@@ -99,17 +101,17 @@ def describe_cause(result: Result, cluster: Cluster, stderr_cause: str, exceptio
     return "\n".join(filter(None, lines))
 
 
-def redact_cause(cause: str, submission: Mapping[str, Json]) -> str:
-    """Hide a submission's variables and secrets in a cause, and shorten the cause."""
+def redact_cause(cause: str, submission: Mapping[str, Json], run_arguments: Sequence[str] = ()) -> str:
+    """Hide a submission's variables and secrets in a cause, and shorten the cause. `run_arguments` includes those of a backfill."""
     # The values are replaced before the text is shortened, because a truncated value would no longer match.
-    forms = {form for value in _private_values(submission) for form in _printed_forms(value)}
+    forms = {form for value in _private_values(submission, run_arguments) for form in _printed_forms(value)}
     for form in sorted(forms, key=len, reverse=True):
         cause = cause.replace(form, "\0")
     (cause,) = leading_arguments([cause], MAX_CAUSE)
     return redact(cause.replace("\0", REDACTED))[: MAX_CAUSE + 1]
 
 
-def _private_values(submission: Mapping[str, Json]) -> Iterator[str]:
+def _private_values(submission: Mapping[str, Json], run_arguments: Sequence[str]) -> Iterator[str]:
     """Yield the values of a submission's variables, and the secrets in its properties and arguments."""
     properties = submission.get("properties", {})
     executor_variables = {key: value for key, value in properties.items() if key.startswith("spark.executorEnv.")}
@@ -118,8 +120,7 @@ def _private_values(submission: Mapping[str, Json]) -> Iterator[str]:
             yield value
         yield from secrets_in(name, value)
     yield from secrets_in("", properties)
-    for field in ("argv", "arguments", "java_options"):
-        arguments = submission.get(field, ())
+    for arguments in (run_arguments, *(submission.get(field, ()) for field in ("argv", "arguments", "java_options"))):
         for argument, shown in zip(arguments, redact_arguments(arguments), strict=True):
             if shown == REDACTED:
                 yield argument

@@ -69,7 +69,7 @@ def test_a_failed_run_is_reported_although_leaders_die_and_another_server_hangs(
         web_ui = run["urls"][0].partition("/driver/")[0]
         shown = [read(web_ui + path) for path in ("/", "/json/", "/metrics", "/schedule/?name=stuck", "/schedule/?name=nightly")]
         shown += [json.dumps(client.schedules()), json.dumps(client.driver(driver_id)), json.dumps(hook.requests)]
-        assert "no response within 10 s" in shown[3] and client.schedule("nightly")["healthy"]
+        assert "no response within 10 s" in shown[3] and "cannot deliver" not in shown[4]
     written = [path.read_text(errors="replace") for path in cluster.directory.rglob("*") if path.is_file() and path != urls_file]
     assert any("event=notification_failed" in text for text in written)
     assert not [text for text in (*shown, *written) if SECRET in text]

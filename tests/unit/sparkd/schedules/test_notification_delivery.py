@@ -97,6 +97,20 @@ def test_failed_missed_and_killed_runs_are_reported_once(world, hook):
     assert send(world) == 0
 
 
+def test_a_backfill_reports_its_failure_but_not_the_missed_range_again(world, hook, monkeypatch):
+    monkeypatch.setattr("sparkd.schedules.notifications.describe_cause", lambda *_: "wrong: s3cr3t")
+    deploy(world)
+    world.at("02:00", day=4)
+    world.finish()
+    assert world.sparkd("schedule", "run", "nightly", "--for", "2027-01-02..2027-01-02", "--", "--password", "s3cr3t") == 0
+    world.at("03:00", day=4)
+    world.finish("FAILED")
+    world.at("04:00", day=4)
+    assert [send(world) for _ in range(3)] == [1, 1, 0]
+    assert reported(hook) == [(time_of("02:00", 3), "MISSED"), (time_of("02:00", 2), "FAILED")]
+    assert hook.accepted[1]["run"]["cause"] == "wrong: (redacted)"
+
+
 def test_a_failure_is_retried_with_backoff_through_a_deployment_and_a_failover(world, hook):
     deploy(world)
     fail(world)
@@ -184,7 +198,7 @@ def test_a_name_without_a_url_is_a_problem_and_keeps_its_notifications(world, ho
 def test_a_deployment_without_notify_discards_the_outbox(world):
     deploy(world)
     fail(world)
-    deploy(world, notify="")
+    assert deploy(world, notify="")["changes"] == [{"name": "--notify", "before": "team", "after": None}]
     fail(world, day=2)
     deploy(world)
     assert send(world) == 0
@@ -254,6 +268,6 @@ def test_an_older_leader_gets_the_field_only_if_it_is_set(world, monkeypatch):
     read_body = api._Api._body
     monkeypatch.setattr(api._Api, "_body", lambda self, request, known, *more: read_body(self, request, known - {"notify"}, *more))
     world.fail_over()
-    with pytest.raises(Refused, match="The leader runs an older sparkd"):
+    with pytest.raises(Refused, match="does not support --notify"):
         deploy(world)
     assert deploy(world, notify="")["created"]
