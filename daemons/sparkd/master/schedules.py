@@ -131,7 +131,9 @@ class Schedules:
         for name in names:
             with contextlib.suppress(ScheduleError):  # The schedule was deleted meanwhile.
                 schedule, context = self._record(name)
-                if rules.next_run(schedule, context):
+                if self._owner_was_removed(schedule):
+                    await self._delete_orphan(schedule)
+                elif rules.next_run(schedule, context):
                     waiting.append((rules.start_order(schedule, context), name))
             await asyncio.sleep(0)  # After an outage, evaluating all expressions at once could delay the lease's renewal.
         for _, name in sorted(waiting):
@@ -143,8 +145,6 @@ class Schedules:
         """Store what the drivers show about a schedule's runs. Return the schedule with its context."""
         context = self._context()
         schedule = self._get(name, context)
-        if self._owner_was_removed(schedule):
-            schedule = rules.erase(schedule)
         self._store(schedule, context)
         return schedule, context
 
@@ -159,7 +159,14 @@ class Schedules:
         else:
             self._record(name)
 
+    async def _delete_orphan(self, schedule: Schedule) -> None:
+        await self.delete(schedule.name)
+        why = f"its owner {schedule.owner or schedule.removed_owner} was removed"
+        audit.record("schedule_delete", schedule.name, "accepted", why, audit.Actor(source=f"schedule {schedule.name}"))
+
     def _owner_was_removed(self, schedule: Schedule) -> bool:
+        if schedule.removed_owner:
+            return True
         owners = self._master.owners
         # The user `shared` is only ever disabled, and its schedules continue when it is enabled again.
         return owners is not None and schedule.owner != SHARED_USER and schedule.owner in owners.current().removed
@@ -206,7 +213,9 @@ class Schedules:
         previous = cluster.schedules.get(requested.name)
         if previous and not previous.removed_owner and context.users is not None and runs_as(previous.owner) != requested.owner:
             raise ScheduleError(409, NAME_TAKEN.format(requested.name))
-        if why := limits.problem(requested, cluster.schedules, settings.uploads, share_of(settings.uploads)):
+        if why := limits.problem(
+            requested, cluster.schedules, settings.uploads, share_of(settings.uploads), cluster.policy.max_store_bytes
+        ):
             raise ScheduleError(409, why)
         answer = self._master.check_submission(_describe_run(requested, PlannedRun(context.now_s, ""), context))
         if not answer.ok:
