@@ -81,6 +81,7 @@ def describe_details(row: Row) -> list[str]:
         "time zone": row["time_zone"],
         "options": "" if settings else " ".join(" ".join(format_option(*option)) for option in row["options"].items()),
         "version": row.get("version", ""),
+        "notify": row.get("notify", ""),
         "owner": row["owner"],
         "submitted by": row["submitted_by"],
         "submitted": local_time(row["deployed_ms"]),

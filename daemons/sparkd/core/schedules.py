@@ -81,6 +81,7 @@ class Schedule:
     owner_key: a fingerprint of the owner's secret at that time. removed_owner: the owner whose removal has erased the submission.
     python: the minor version and architecture for which the uploaded packages were built, such as "3.11 x86_64".
     backfills: the queued runs, oldest request first. forgotten_s: the newest failure that the history has dropped before its repair.
+    notify: the name of the URL that receives failed and missed runs. outbox: the results that this URL has not received yet.
     """
 
     name: str
@@ -103,6 +104,8 @@ class Schedule:
     last_success_ms: int | None = None
     backfills: tuple[Backfill, ...] = ()
     forgotten_s: int | None = None
+    notify: str = ""
+    outbox: tuple[Result, ...] = ()
 
     @property
     def id(self) -> str:

@@ -87,7 +87,7 @@ class ScheduleRoutes:
 
     async def deploy(self, request: web.Request) -> web.Response:
         """Create or update a schedule."""
-        body = await self._read_body(request, {"cron", "time_zone", "description", "single_copy", "dry_run"}, False)
+        body = await self._read_body(request, {"cron", "time_zone", "description", "single_copy", "dry_run", "notify"}, False)
         if _flag(body, "dry_run"):
             return await self._deploy(self._parse(request, body), dry_run=True)
         with _audited("schedule_deploy", request):
@@ -132,6 +132,7 @@ class ScheduleRoutes:
             single_copy=body.get("single_copy") is True,
             owner=description.owner,
             submitted_by=description.submitted_by,
+            notify=_text(body, "notify", ""),
         )
 
     async def pause(self, request: web.Request) -> web.Response:

@@ -8,6 +8,7 @@ backfills      selects and queues the runs of `sparkd schedule run`
 limits         limits the number and size of schedules and their files
 status         describes a schedule and its problems
 submission     describes what a schedule runs, and what a deployment changes
+notifications  selects the runs to report, and computes their messages
 
 docs/reference/schedules.md has the rules. The package is separate from `core`, because an exception in `core` makes the leader
 reload the whole cluster state.

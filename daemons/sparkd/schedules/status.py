@@ -101,6 +101,7 @@ class Status:
     commit: str
     digest: str
     version: str
+    notify: str
     state: Literal["ACTIVE", "PAUSED", "BLOCKED"]
     reason: str
     healthy: bool
@@ -122,7 +123,7 @@ def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: Fi
     is_active = not schedule.paused and not blocker
     upcoming = _next_times(schedule, context) if is_active else []
     due_s = rules.due(schedule, context)
-    problems = tuple(_find_problems(schedule, context, wait, copies))
+    problems = (*_find_problems(schedule, context, wait, copies), *_check_notifications(schedule, context))
     runs = tuple(_describe_run(schedule, result, context) for result in reversed(schedule.results))
     environment = schedule.submission.get("environment", {})
     failures = history.failures(schedule)
@@ -137,6 +138,7 @@ def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: Fi
         commit=submission.commit(environment),
         digest=submission.digest(schedule.uploads),
         version=submission.version(environment, schedule.uploads),
+        notify=schedule.notify,
         state="PAUSED" if schedule.paused else "BLOCKED" if blocker else "ACTIVE",
         reason=blocker.reason if blocker else _waiting_reason(schedule, context, wait),
         healthy=not problems,
@@ -254,6 +256,18 @@ def _find_problems(schedule: Schedule, context: Context, wait: Wait | None, copi
     yield from _check_delay(schedule, context, wait)
     yield from _check_placeholders(schedule)
     yield from _check_failure(schedule, context)
+
+
+def _check_notifications(schedule: Schedule, context: Context) -> Iterator[Problem]:
+    name, notify = schedule.name, schedule.notify
+    if notify and notify not in context.destinations:
+        message = f"the schedule {name} notifies {notify}, but the leader has no notification URL with that name"
+        fix = f"add {notify} to spark_notification_urls and run site.yml, or submit the schedule again with another --notify"
+        yield Problem("schedule_notify_unknown", message, fix)
+    elif schedule.outbox and (error := context.destinations.get(notify)):
+        message = f"the leader cannot deliver {len(schedule.outbox)} notification(s) of the schedule {name} to {notify} ({error})"
+        fix = f"check the URL of {notify} in spark_notification_urls, and that the masters can reach that URL"
+        yield Problem("schedule_notify_failed", message, fix)
 
 
 def _check_files(schedule: Schedule, copies: FileCopies) -> Iterator[Problem]:

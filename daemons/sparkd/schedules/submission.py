@@ -89,6 +89,8 @@ def _settings(schedule: Schedule) -> Iterator[tuple[str, _Setting]]:
     environment = job.get("environment", {})
     yield "--schedule", _plain(schedule.cron)
     yield "--time-zone", _plain(schedule.time_zone)
+    if schedule.notify:
+        yield "--notify", _plain(schedule.notify)
     program = [job[field] for field in ("resource", "main_class") if job.get(field)]
     yield "command", _command_line([*program, *placeholders.arguments_of(job)])
     if commit(environment):

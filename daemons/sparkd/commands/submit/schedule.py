@@ -32,7 +32,7 @@ def _expression_and_zone(options: SubmitOptions) -> tuple[str, str]:
 
 def validate(options: SubmitOptions) -> None:
     """Raise UsageError for an invalid schedule, before anything is built or uploaded."""
-    from ...schedules import cron, rules
+    from ...schedules import cron, notifications, rules
 
     try:
         cron.validate(*_expression_and_zone(options), int(time.time()))
@@ -46,6 +46,8 @@ def validate(options: SubmitOptions) -> None:
             )
     if not options.name:
         raise UsageError("--schedule requires --name, which identifies the schedule in later submissions; for example, pass --name nightly")
+    if options.notify is not None and name_problem(options.notify):
+        raise UsageError(notifications.INVALID_NAME)
     description = DriverDescription(
         options.kind, arguments=tuple(options.arguments), supervise=options.supervise, outputs=tuple(options.output), **options.job_fields
     )
@@ -82,7 +84,8 @@ def _deploy(options: SubmitOptions, description: Mapping[str, Any], uploads: Upl
     if options.directory and (commit := find_commit(Path(options.directory))):
         description = {**description, "environment": {COMMIT_VARIABLE: commit, **description["environment"]}}
     expression, zone = _expression_and_zone(options)
-    return create_client(options.connection).put_schedule(options.name, expression, description, zone, uploads, dry_run=options.dry_run)
+    client = create_client(options.connection)
+    return client.put_schedule(options.name, expression, description, zone, uploads, dry_run=options.dry_run, notify=options.notify or "")
 
 
 def submit(options: SubmitOptions, description: Mapping[str, Any], uploads: Uploads | None) -> int:
