@@ -19,13 +19,15 @@ import scala.collection.Iterator;
 import scala.collection.mutable.HashMap;
 
 /**
- * Reports a stream that writes state to a checkpoint that the driver does not share. It never fails a task.
+ * Reports a stream that writes state to a checkpoint that the driver does not share. If the stream's job runs again, the task fails.
  *
  * State stores write through Hadoop's FileContext, which bypasses ExecutorFileSystem. This plugin therefore inspects the loaded stores.
  */
 public class CheckpointCheck implements SparkPlugin, ExecutorPlugin {
     /** The worker reports this file in the executor's working directory. See sampling.py. */
     private static final String MARKER = ".unshared-state";
+    /** The driver sets this property of a stream's tasks. See DriverCheckpoints.java. */
+    private static final String NEEDS_LASTING_CHECKPOINT = "sparkd.needsLastingCheckpoint";
     private static final Logger LOG = LoggerFactory.getLogger(CheckpointCheck.class);
     private final Set<String> checkedRuns = ConcurrentHashMap.newKeySet();
 
@@ -34,22 +36,44 @@ public class CheckpointCheck implements SparkPlugin, ExecutorPlugin {
         String queryId = WriteCheck.property("sql.streaming.queryId", "");
         String runId = WriteCheck.property("spark.jobGroup.id", "");
         if (!queryId.isEmpty() && !checkedRuns.contains(runId) && WriteCheck.isEnabled()) {
+            boolean mustLast = Boolean.parseBoolean(WriteCheck.property(NEEDS_LASTING_CHECKPOINT, ""));
             // Spark calls onTaskSucceeded only after it has removed the task's properties.
-            TaskContext.get().addTaskCompletionListener((TaskCompletionListener) context -> check(queryId, runId));
+            TaskContext.get().addTaskCompletionListener((TaskCompletionListener) context -> check(queryId, runId, mustLast));
         }
     }
 
-    private void check(String queryId, String runId) {
+    private void check(String queryId, String runId, boolean mustLast) {
+        Path checkpoint = findUnsharedCheckpoint(queryId, runId);
+        if (checkpoint == null) {
+            return;
+        }
+        String problem = "The checkpoint " + checkpoint + " is not shared with the driver's host, " + WriteCheck.driverHost() + ".";
+        if (mustLast) {
+            throw new IllegalStateException(problem + " This job is scheduled, supervised or retried, so it would lose or repeat rows. "
+                    + "Set checkpointLocation to a directory that all hosts mount, or to a URL such as s3a: or hdfs:. "
+                    + "To turn off this check, set spark.sparkd.checkLocalWrites=false.");
+        }
+        if (checkedRuns.add(runId)) {
+            LOG.warn(problem);
+        }
+    }
+
+    /** Returns a query run's checkpoint and creates the marker if the driver does not share that checkpoint. Otherwise returns null. */
+    private Path findUnsharedCheckpoint(String queryId, String runId) {
         try {
             Path state = findStateDirectory(runId);
-            if (state != null && checkedRuns.add(runId) && isUnshared(state.getParent(), queryId)) {
-                LOG.warn("The checkpoint {} is not shared with the driver's host, {}.", state.getParent(), WriteCheck.driverHost());
+            if (state == null) {
+                return null;
+            }
+            if (isUnshared(state.getParent(), queryId)) {
                 new File(MARKER).createNewFile();
+                return state.getParent();
             }
         } catch (IOException | ReflectiveOperationException | RuntimeException | LinkageError error) {
-            checkedRuns.add(runId);
             LOG.info("Cannot check whether the stream's checkpoint is shared: {}", error.toString());
         }
+        checkedRuns.add(runId);
+        return null;
     }
 
     /** Returns the directory of a query run's state stores, or null if this executor has loaded none. */

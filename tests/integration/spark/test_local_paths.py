@@ -97,6 +97,17 @@ def test_a_read_fails_if_the_driver_has_changed_the_uploaded_file(tmp_path, line
 
 
 @pytest.mark.gate
+@pytest.mark.parametrize("line", ["4.3", "3.5"])
+def test_a_job_that_runs_again_cannot_keep_state_in_an_unshared_checkpoint(tmp_path, line):
+    with cluster_of(tmp_path, line, workers=2) as cluster:
+        files = {"main.py": (HELPERS / "stream_state_job.py").read_text()}
+        found = json.loads(submit(cluster, files, "--retries", "1", "--", cluster.shared, cluster.private).stdout)
+    error = found.pop("private")
+    assert f"{cluster.private}/private is not shared" in error and "scheduled, supervised or retried" in error
+    assert found == {"shared": 100, "memory": 100, "unchecked": 100}
+
+
+@pytest.mark.gate
 def test_executors_read_the_uploads_of_a_driver_that_cannot_report_changes(tmp_path):
     """Such a driver has no endpoint for the comparison, like a driver of release 0.7.0."""
     program = "import pyspark\nprint(pyspark.SparkContext().textFile('rows').count())"

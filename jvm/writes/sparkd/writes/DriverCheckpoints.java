@@ -17,6 +17,8 @@ import org.apache.spark.sql.catalyst.streaming.WriteToStream;
  */
 final class DriverCheckpoints {
     private static final String KEY = "spark.sparkd.checkLocalWrites";
+    /** Makes the executors reject a checkpoint that the driver does not share. See CheckpointCheck.java. */
+    private static final String NEEDS_LASTING_CHECKPOINT = "sparkd.needsLastingCheckpoint";
     /** The classes of the sinks whose output does not outlive the driver. Their packages depend on Spark's version. */
     private static final Pattern TRANSIENT_SINK = Pattern.compile("org\\.apache\\.spark\\..*\\.(MemorySink|ConsoleTable\\$|NoopTable\\$)");
     /** A sink's path is private, but its description contains the path. */
@@ -28,7 +30,10 @@ final class DriverCheckpoints {
 
     static void check(SparkSession session, WriteToStream stream, Attempt attempt) throws IOException {
         boolean isTemporary = stream.deleteCheckpointOnStop();
-        if (isTemporary || TRANSIENT_SINK.matcher(stream.sink().getClass().getName()).matches() || !Switches.isEnabled(KEY, session)) {
+        boolean isTransient = isTemporary || TRANSIENT_SINK.matcher(stream.sink().getClass().getName()).matches();
+        // The stream's thread and its tasks inherit the properties of this thread.
+        session.sparkContext().setLocalProperty(NEEDS_LASTING_CHECKPOINT, String.valueOf(attempt.runsAgain && !isTransient));
+        if (isTransient || !Switches.isEnabled(KEY, session)) {
             return;
         }
         Path checkpoint = new Path(stream.resolvedCheckpointLocation());
