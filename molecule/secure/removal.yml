@@ -13,11 +13,12 @@
     - name: Create the user
       ansible.builtin.user: {name: leaver}
 
-    - name: List the user in spark_submit_users
+    # The full mesh lets submitted code add keys on every master, which the rotation must remove.
+    - name: List the user in spark_submit_users, and let all hosts accept all ssh keys
       ansible.builtin.include_tasks:
         file: ../shared/tasks/site.yml
         apply: &controller {delegate_to: localhost, become: false}
-      vars: {site_options: [--tags, spark_install, -e, spark_submit_users=leaver]}
+      vars: {site_options: [--tags, "spark_install,ssh_trust_configure", -e, spark_submit_users=leaver ssh_trust_full_mesh=true]}
 
     - name: Copy the check
       ansible.builtin.copy: {src: files/access.py, dest: /run/molecule-access.py, mode: "0644"}
@@ -63,6 +64,7 @@
       vars:
         site_options:
           - --extra-vars=sparkd_rotate=spark,rest,cluster sparkd_rest_overlap_s=0 ssh_trust_rotate=true certificates_rotate=web_ca
+          - --extra-vars=ssh_trust_full_mesh=true
 
     - name: Verify that the user has left the submit group
       ansible.builtin.command: id -nG leaver

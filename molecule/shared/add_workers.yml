@@ -56,10 +56,13 @@
         fail_msg: "Expected changes in {{ expected }}, but found:\n{{ differences.stdout }}"
         quiet: true
       vars:
-        expected: [/etc/hosts, /etc/spark/workers, /home/spark/.ssh/authorized_keys, /home/spark/.ssh/known_hosts]
+        key_file: "{{ [] if inventory_hostname in protected_hosts else ['/home/spark/.ssh/authorized_keys'] }}"
+        expected: "{{ ['/etc/hosts', '/etc/spark/workers'] + key_file + ['/home/spark/.ssh/known_hosts'] }}"
 
-    - name: Log in to the new worker and back
-      ansible.builtin.command: ssh -o BatchMode=yes ha4 ssh -o BatchMode=yes {{ inventory_hostname }} true
+    - name: Log in to the new worker, and back unless this host is protected
+      ansible.builtin.command: ssh -o BatchMode=yes ha4 'echo worker; ssh -o BatchMode=yes {{ inventory_hostname }} echo back'
       become: true
       become_user: spark
+      register: login
       changed_when: false
+      failed_when: login.stdout_lines != (['worker'] if inventory_hostname in protected_hosts else ['worker', 'back'])

@@ -65,7 +65,10 @@
 
     - name: Verify that a submitted command cannot read a master's secrets or stop it
       when: "'spark_masters' in group_names"
-      ansible.builtin.command: "{{ python }} /run/molecule-security/isolation.py {{ inventory_hostname }}"
+      ansible.builtin.command: >-
+        {{ python }} /run/molecule-security/isolation.py {{ inventory_hostname }}
+        {{ 'protected' if inventory_hostname in protected_hosts else 'reachable' }}
+      vars: {secure: true} # The scenario's inventory may describe an open cluster.
       changed_when: false
 
     - name: Let the cluster-mode application finish

@@ -75,15 +75,28 @@
   tasks:
     - *seen
 
-    - name: Verify that the Spark user can log in to every host without a prompt
+    - name: Verify that the Spark user can log in without a prompt, except from a host with jobs to a protected host
       ansible.builtin.shell: |
-        set -eu
-        for host in {{ cluster_spark_hosts | join(' ') }}; do
+        set -eux
+        for host in {{ cluster_spark_hosts | difference(rejecting_hosts) | join(' ') }}; do
           test "$(ssh -o BatchMode=yes -o StrictHostKeyChecking=yes $host hostname)" = $host
         done
+        for host in {{ cluster_spark_hosts | intersect(rejecting_hosts) | join(' ') }}; do
+          ssh -o BatchMode=yes -o StrictHostKeyChecking=yes $host true 2>&1 | grep 'Permission denied (publickey'
+        done
+      vars:
+        rejecting_hosts: "{{ protected_hosts if inventory_hostname in job_hosts else [] }}"
       changed_when: false
       become: true
       become_user: "{{ spark_user }}"
+
+    - name: Verify that start-all.sh reaches every worker from each master
+      when: cluster_is_master
+      ansible.builtin.command: "{{ spark_home }}/sbin/start-all.sh"
+      register: started
+      changed_when: false
+      failed_when: started.rc != 0 or started.stdout.count(cluster_unit_worker ~ ' is already running') != groups['spark_workers'] | length
+      become: true
 
     - name: Verify that a login shell finds Spark, Scala and Java
       ansible.builtin.command: >-

@@ -14,7 +14,7 @@ from typing import Any
 from jinja2 import Undefined
 
 from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import endpoint, in_order, is_unresolved
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import GROUPS, SPARK_GROUPS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import GROUPS, JOB_GROUPS, SPARK_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network import is_address
 
 Groups = Mapping[str, Sequence[str]]
@@ -73,13 +73,20 @@ def worker_lines(groups: Groups, hostvars: Mapping[str, Any], topology: Mapping[
 
 
 def ssh_peers_json(
-    groups: Groups, hostvars: Mapping[str, Any], hosts_in_run: Iterable[str], key_variable: str, layout: Layout | None = None
+    groups: Groups,
+    hostvars: Mapping[str, Any],
+    hosts_in_run: Iterable[str],
+    key_variable: str,
+    layout: Layout | None = None,
+    full_mesh: bool = True,
 ) -> str:
     """Return the Spark hosts as input for the modules ssh_peers and ssh_mesh.
 
     ``key_variable`` names the variable in which each host registered its public key (the result of ssh_user_key).
     The user keys and host keys are all read over Ansible's authenticated ssh connection. Unverified ssh-keyscan output is never used.
+    Without ``full_mesh``, the hosts that run submitted code are marked as exposed.
     """
+    exposed = set() if full_mesh else {host for group in JOB_GROUPS for host in groups.get(group, ())}
     members, masters, in_run = set(spark_hosts(groups)), set(groups.get("spark_masters", ())), set(hosts_in_run)
     return json.dumps(
         [
@@ -89,6 +96,7 @@ def ssh_peers_json(
                 **_user_key(variables.get(key_variable) or {}, peer["ip"]),
                 "master": peer["host"] in masters,
                 "in_run": peer["host"] in in_run,
+                "exposed": peer["host"] in exposed,
             }
             for peer, variables in peers_with_variables(groups, hostvars, layout)
             if peer["host"] in members

@@ -6,7 +6,7 @@ DOCUMENTATION:
     - Describe the Spark hosts for the modules ssh_peers and ssh_mesh.
     - This filter is internal to the collection's roles.
   author: spark-ha contributors (!UNKNOWN)
-  positional: hostvars, hosts_in_run, key_variable, layout
+  positional: hostvars, hosts_in_run, key_variable, layout, full_mesh
   options:
     _input:
       description: Ansible's variable C(groups).
@@ -27,6 +27,10 @@ DOCUMENTATION:
     layout:
       description: The variable C(cluster_layout).
       type: dict
+    full_mesh:
+      description: If false, hosts that run no jobs do not accept the keys of workers and Connect hosts.
+      type: bool
+      default: true
 
 EXAMPLES: |
   value: "{{ groups | spark_ha.standalone.ssh_peers_json(hostvars, ansible_play_hosts, 'user_key') }}"

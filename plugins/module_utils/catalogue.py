@@ -241,6 +241,8 @@ SERVICE_GROUPS = tuple(dict.fromkeys(service.group for service in SERVICES.value
 #: The groups whose hosts have Spark installed. The hosts of spark_clients run no service.
 SPARK_GROUPS = tuple(dict.fromkeys((MASTER.group, WORKER.group, "spark_clients", *(service.group for service in AUXILIARY))))
 GROUPS = (ZOOKEEPER.group, *SPARK_GROUPS)
+#: The groups whose hosts run submitted code. A Connect server is a driver that runs its clients' code.
+JOB_GROUPS = (WORKER.group, "spark_connect")
 #: A worker host that is in none of these groups can be added, or skipped by a run, without affecting another service.
 NON_WORKER_GROUPS = tuple(group for group in dict.fromkeys((MASTER.group, *SERVICE_GROUPS)) if group != WORKER.group)
 

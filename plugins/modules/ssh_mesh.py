@@ -15,7 +15,7 @@ from pathlib import Path
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import logins
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import explain, parse_peers
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import explain, expose_shared_keys, parse_peers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.user_files import acting_as, read, write
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import credentials
 
@@ -145,10 +145,10 @@ def verify_pending(module: AnsibleModule, account: pwd.struct_passwd) -> tuple[l
 
     A marker file in ~/.ssh lists the peers whose keys changed or whose last login failed. It is removed once no peer remains.
     """
-    peers = parse_peers(module.params["peers_json"])
     marker = Path(account.pw_dir, ".ssh", logins.MARKER)
     with acting_as(account):
         text = read(marker)
+        peers = expose_shared_keys(parse_peers(module.params["peers_json"]), read(marker.with_name("authorized_keys")))
     if not text and not module.params["force"]:
         return [], []
     pending = logins.parse_pending(text, peers)

@@ -19,6 +19,7 @@ description:
   - Maintains a marked block in the user's C(authorized_keys), C(known_hosts) and, if an sshd does not listen on port 22, C(config).
     Lines outside the blocks are preserved.
   - If this run has no keys for a peer, the peer's existing lines are kept. The lines of a peer that is no longer listed are removed.
+  - A host that I(peers_json) does not mark as exposed accepts no key of an exposed peer, and removes the existing line of such a peer.
   - Before it changes a file, the module writes the marker file C(~/.ssh/spark-ha-unverified). M(spark_ha.standalone.ssh_mesh) removes it.
 options:
   user:
@@ -106,14 +107,15 @@ def main() -> None:
         owner = pwd.getpwnam(name)
     except KeyError:
         if module.check_mode:
-            finish(module, peers, "", changed=True, files=["authorized_keys", "known_hosts"], unverified=True)
+            finish(module, peers, dict.fromkeys(FILES, ""), changed=True, files=["authorized_keys", "known_hosts"], unverified=True)
         module.fail_json(msg=f"The user {name} (spark_user) does not exist. Run the playbook site without --tags to create it.")
     folder = Path(owner.pw_dir, ".ssh")
     try:
         with acting_as(owner):
             before = {file: read(folder / file) for file in FILES}
+            peers = ssh_files.expose_shared_keys(peers, before["authorized_keys"])
             after = {
-                "authorized_keys": ssh_files.authorized_keys(before["authorized_keys"], peers),
+                "authorized_keys": ssh_files.authorized_keys(before["authorized_keys"], ssh_files.accepted_peers(peers, me)),
                 "known_hosts": ssh_files.known_hosts(before["known_hosts"], peers, me),
                 "config": ssh_files.client_config(before["config"], peers),
             }
@@ -134,14 +136,18 @@ def main() -> None:
         {"before": before[file], "after": after[file], "before_header": str(folder / file), "after_header": str(folder / file)}
         for file in (changed if module._diff else ())
     ]
-    finish(module, peers, after["authorized_keys"], changed=bool(changed), files=changed, diff=diffs, unverified=bool(changed or marker))
+    finish(module, peers, after, changed=bool(changed), files=changed, diff=diffs, unverified=bool(changed or marker))
 
 
-def finish(module: AnsibleModule, peers: list[ssh_files.Peer], authorized_keys: str, **result: object) -> None:
+def finish(module: AnsibleModule, peers: list[ssh_files.Peer], texts: dict[str, str], **result: object) -> None:
     """Exit with the result, and report the peers that have not exchanged keys with this host."""
-    unknown = logins.unknown_peers(peers, ssh_files.listed_hosts(authorized_keys))
+    me = module.params["me"]
+    # known_hosts lists all peers, whereas authorized_keys lists only the accepted peers.
+    unknown = logins.unknown_peers(peers, ssh_files.listed_hosts(texts["known_hosts"]))
     if module.params["require_master"] and logins.is_isolated(peers, unknown):
-        module.fail_json(msg=logins.unknown_message(unknown, module.params["me"]), **result)
+        module.fail_json(msg=logins.unknown_message(unknown, me), **result)
+    unauthorized = logins.unknown_peers(ssh_files.accepted_peers(peers, me), ssh_files.listed_hosts(texts["authorized_keys"]))
+    unknown = list(dict.fromkeys([*unknown, *unauthorized]))
     module.exit_json(notice=logins.unknown_message(unknown) if unknown else "", **result)
 
 

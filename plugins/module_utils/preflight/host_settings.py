@@ -76,6 +76,7 @@ CONCERNED_GROUPS = {
     "sparkd_*": SPARK_GROUPS,
     "scala_*": SPARK_GROUPS,
     "ssh_trust_enabled": SPARK_GROUPS,
+    "ssh_trust_full_mesh": SPARK_GROUPS,
     "ssh_trust_extra_sources": SPARK_GROUPS,
 }
 #: The groups whose configuration lists the members of another group. A host keeps working with an old list of workers.

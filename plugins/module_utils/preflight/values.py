@@ -46,6 +46,7 @@ CLUSTER_WIDE = (
     "spark_warehouse_dir",
     "spark_share_tables",
     "spark_catalog_url",
+    "ssh_trust_full_mesh",
     "spark_user",
     "spark_uid",
     "spark_gid",

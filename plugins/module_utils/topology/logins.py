@@ -6,7 +6,7 @@ import json
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import Peer
+from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import Peer, accepts
 
 #: A marker file in ~/.ssh. It is created before authorized_keys or known_hosts changes, and removed when the test logins succeed.
 MARKER = "spark-ha-unverified"
@@ -51,10 +51,11 @@ def select(peers: Sequence[Peer], me: str, pending: Pending) -> list[Login]:
 
     Every host logs in to itself, to one peer whose keys changed, and to each peer whose login failed earlier. A master logs in to every
     changed peer, because start-all.sh needs those logins. The total number of logins grows only linearly with the number of hosts.
+    Peers that do not accept this host's key are left out.
     """
     index = next(number for number, peer in enumerate(peers) if peer.host == me)
     own = peers[index]
-    others = [peer for peer in (*peers[index + 1 :], *peers[:index]) if peer.in_run]
+    others = [peer for peer in (*peers[index + 1 :], *peers[:index]) if peer.in_run and accepts(peer, own)]
     changed = [peer.host for peer in others if peer.host in pending.changed]
     # Choose which changed peer to test. If this host's own keys changed, take the next changed peer in the list. Otherwise choose by this
     # host's index, which spreads the logins over the peers. sshd limits the number of simultaneous logins.

@@ -6,7 +6,7 @@ import json
 import re
 import shlex
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.marked_block import join, split
 
@@ -18,6 +18,7 @@ class Peer:
     ``key`` is the Spark user's public key on the host, and ``host_keys`` have the form ``type base64``. Both are empty for a host that
     is unreachable or excluded by --limit. The existing lines for such a host in authorized_keys and known_hosts are then kept.
     ``sources`` has the addresses from which ``key`` is accepted.
+    ``exposed`` means that jobs can use ``key``. It is false for every host of a cluster with a full mesh.
     """
 
     host: str
@@ -29,6 +30,7 @@ class Peer:
     master: bool = False
     in_run: bool = True
     sources: tuple[str, ...] = ()
+    exposed: bool = False
 
 
 def parse_peers(text: str) -> list[Peer]:
@@ -37,10 +39,33 @@ def parse_peers(text: str) -> list[Peer]:
     return [Peer(**item | {name: tuple(item.get(name, ())) for name in lists}) for item in json.loads(text)]
 
 
+def accepts(server: Peer, client: Peer) -> bool:
+    """Return whether ``server`` accepts the key of ``client``. A job must not be able to log in to a host that runs no jobs."""
+    return server.exposed or not client.exposed
+
+
+def expose_shared_keys(peers: Sequence[Peer], authorized: str = "") -> list[Peer]:
+    """Also mark each peer as exposed that has the key of an exposed peer.
+
+    Such hosts usually share the home directory, so they must all write the same authorized_keys, and jobs can change that file.
+    ``authorized`` is this host's authorized_keys, which supplies the keys of the peers outside this run.
+    """
+    earlier = {_tag(line): " ".join(line.split()[-3:-1]) for line in split(authorized)[1]}
+    keys = {peer.host: peer.key or earlier.get(peer.host) for peer in peers}
+    exposed_keys = {keys[peer.host] for peer in peers if peer.exposed} - {None}
+    return [replace(peer, exposed=True) if keys[peer.host] in exposed_keys else peer for peer in peers]
+
+
+def accepted_peers(peers: Sequence[Peer], me: str) -> list[Peer]:
+    """Return the peers whose keys the host ``me`` accepts."""
+    own = next(peer for peer in peers if peer.host == me)
+    return [peer for peer in peers if accepts(own, peer)]
+
+
 def authorized_keys(text: str, peers: Sequence[Peer]) -> str:
     """Return authorized_keys with one line per peer in the managed block.
 
-    The key of a host that has left the cluster is removed. Lines outside the block are preserved.
+    The key of any other host is removed from the block. Lines outside the block are preserved.
     """
     outside, block = split(text)
     kept = {_tag(line): line for line in block if _tag(line)}

@@ -3,8 +3,9 @@ argument_specs:
   main:
     short_description: Configure passwordless ssh for the Spark user between all hosts
     description:
-      - Creates a key on each host, authorizes every key on every host, and writes the hosts' real keys to known_hosts. Removes the keys of
-        hosts that left the inventory, and preserves the user's own lines. Verifies changes with real logins.
+      - Creates a key on each host, authorizes the keys, and writes the hosts' real keys to known_hosts. Removes the keys of hosts that left
+        the inventory, and preserves the user's own lines. Verifies changes with real logins.
+      - On a secure cluster without separate users, a host that runs no jobs does not accept the keys of workers and Connect hosts.
     options:
       ssh_trust_enabled:
         description: >-
@@ -12,6 +13,12 @@ argument_specs:
           matching stop scripts then cannot reach the workers.
         type: bool
         default: true
+      ssh_trust_full_mesh:
+        description: >-
+          If true, hosts that run no jobs also accept the keys of workers and Connect hosts, so every job can log in to them. An open
+          cluster and a cluster with separate users always accept all keys.
+        type: bool
+        default: false
       ssh_trust_rotate:
         description: >-
           Replace the Spark user's key on all hosts in this run, close its ssh sessions, and remove every other key from its authorized_keys

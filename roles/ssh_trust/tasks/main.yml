@@ -22,7 +22,8 @@
 
 - name: Collect the public keys of all hosts
   ansible.builtin.set_fact:
-    __ssh_trust_peers: "{{ groups | spark_ha.standalone.ssh_peers_json(hostvars, ansible_play_batch, '__ssh_trust_key', cluster_layout) }}"
+    __ssh_trust_peers: >-
+      {{ groups | spark_ha.standalone.ssh_peers_json(hostvars, ansible_play_batch, '__ssh_trust_key', cluster_layout, _ssh_trust_mesh) }}
   run_once: true
   tags: [ssh_trust_configure, ssh_trust_run]
 

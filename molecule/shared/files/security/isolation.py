@@ -1,6 +1,7 @@
-"""isolation.py ADDRESS: verify that a submitted command can neither read the secrets of this host's master nor stop the master.
+"""isolation.py ADDRESS protected|reachable: verify that submitted code can neither read this master's secrets nor stop the master.
 
-The command may run on any worker. It reaches this host over ssh, as any submitted code can.
+A submitted command may run on any worker, and reaches this host over ssh. A protected host must reject that login. The command then runs
+locally as the Spark user, which shows what a job could do with ssh_trust_full_mesh.
 """
 
 from __future__ import annotations
@@ -43,14 +44,23 @@ def master_pid() -> str:
     return subprocess.check_output(["systemctl", "show", "--property=MainPID", "--value", "spark-master.service"], text=True)
 
 
+def submit(*command: str) -> None:
+    """Run a command as a job, which must succeed."""
+    subprocess.run(["su", "-", "spark", "-c", shlex.join(["sparkd", "submit", "--wait", "--memory", "64m", "--", *command])], check=True)
+
+
 def main() -> int:
     """Submit the command, and return the exit code."""
     files, pid = protected_files(), master_pid()
     with tempfile.NamedTemporaryFile("r", dir="/run") as output:
         Path(output.name).chmod(0o666)
         remote = f"{shlex.join(['sh', '-c', COMMAND, 'sh', SHARED[0], *files])} >>{output.name}"
-        submit = ["sparkd", "submit", "--wait", "--memory", "64m", "--", "/usr/bin/ssh", "-oBatchMode=yes", sys.argv[1], remote]
-        subprocess.run(["su", "-", "spark", "-c", shlex.join(submit)], check=True)
+        ssh = ["/usr/bin/ssh", "-oBatchMode=yes", sys.argv[1]]
+        if sys.argv[2] == "protected":
+            submit("/bin/sh", "-c", f"{shlex.join(ssh)} true 2>&1 | grep 'Permission denied (publickey'")
+            subprocess.run(["su", "-", "spark", "-c", remote], check=True)
+        else:
+            submit(*ssh, remote)
         lines = output.read().splitlines()
     stopped = master_pid() != pid
     print(json.dumps({"protected_files": len(files), "output": lines, "master_stopped": stopped}))

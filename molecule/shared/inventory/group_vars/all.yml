@@ -52,6 +52,10 @@ services: >-
 # A play that has not loaded the role cluster lacks the default of cluster_secure.
 secure: "{{ cluster_secure | default(true) | bool }}"
 
+# The hosts that run submitted code, and the hosts that must reject their ssh keys.
+job_hosts: "{{ groups.get('spark_workers', []) + groups.get('spark_connect', []) }}"
+protected_hosts: "{{ groups['all'] | difference(job_hosts) if secure | bool and not spark_separate_users | default(false) | bool else [] }}"
+
 # A shortened scenario skips the checks that another step or scenario also covers.
 brief: "{{ lookup('ansible.builtin.env', 'MOLECULE_DRILLS') | length > 0 }}"
 

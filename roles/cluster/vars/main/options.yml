@@ -171,6 +171,7 @@ cluster_option:
   sparkd_rotate: "{{ sparkd_rotate | spark_ha.standalone.typed('list', 'sparkd_rotate') }}"
   ssh_trust_enabled: "{{ ssh_trust_enabled | spark_ha.standalone.typed('bool', 'ssh_trust_enabled') }}"
   ssh_trust_extra_sources: "{{ ssh_trust_extra_sources | spark_ha.standalone.typed('list', 'ssh_trust_extra_sources') }}"
+  ssh_trust_full_mesh: "{{ ssh_trust_full_mesh | spark_ha.standalone.typed('bool', 'ssh_trust_full_mesh') }}"
   ssh_trust_login_timeout_s: "{{ ssh_trust_login_timeout_s | spark_ha.standalone.typed('int', 'ssh_trust_login_timeout_s') }}"
   ssh_trust_port: "{{ ssh_trust_port | spark_ha.standalone.typed('int', 'ssh_trust_port') }}"
   ssh_trust_rotate: "{{ ssh_trust_rotate | spark_ha.standalone.typed('bool', 'ssh_trust_rotate') }}"
