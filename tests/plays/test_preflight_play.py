@@ -97,6 +97,27 @@ def test_all_inventory_problems_are_reported_together_and_no_host_is_contacted(t
     assert "changed=1" not in output
 
 
+def test_event_logs_that_every_job_can_read_are_rejected_with_separate_users(tmp_path: Path) -> None:
+    everyone = {"spark_separate_users": True, "spark_connectors": ["s3"], "spark_history_dir": "s3a://logs/spark"}
+    code, output = play(tmp_path, {**LAB, "spark_history": {"a": {}}}, NOWHERE, everyone=everyone)
+    assert code != 0 and "1 problem in the inventory; nothing was changed." in output
+    assert "every job could read all event logs" in output
+
+
+def test_settings_that_defeat_a_secure_cluster_are_rejected(tmp_path: Path) -> None:
+    everyone = {
+        "spark_environment_lines": ['export SPARK_MASTER_OPTS="$SPARK_MASTER_OPTS -Dspark.sparkd.rest.allowed=192.0.2.0/24"'],
+        "spark_connect_balancer": "a",
+        "certificates_extra_names": ["spark.example.com"],
+        "spark_public_dns": "spark.example.com",
+    }
+    code, output = play(tmp_path, {**LAB, "spark_connect": {"c": {}}}, NOWHERE, everyone=everyone)
+    assert code != 0
+    errors = output.partition("3 problems in the inventory; nothing was changed.")[2]
+    for words in ("without a token", "valid for the master a", "also in certificates_extra_names"):
+        assert words in errors, output
+
+
 def test_a_missing_bundle_is_reported_before_any_host_is_contacted(tmp_path: Path) -> None:
     (tmp_path / "bundle").mkdir()
     (tmp_path / "bundle/SHA256SUMS").touch()

@@ -12,6 +12,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.security import jobs_read_host_key
 
 BALANCER = "spark_connect_balancer"
 
@@ -76,7 +77,9 @@ def _balancer(inventory: Inventory, servers: list[str]) -> Iterator[Problem]:
         masters = [host for host in inventory.members("spark_masters") if name in addresses(host) and host not in servers]
         if masters and as_bool(inventory.get(masters[0], "cluster_secure", False)):
             problem = f"Submitted code can read the Connect hosts' certificates, which would be valid for the master {masters[0]}."
-            yield Problem(hosts, BALANCER, shown, problem, "give the load balancer a DNS name of its own.", warning=True)
+            # Jobs on the master's own host can already read a certificate for its name.
+            is_new_access = jobs_read_host_key(inventory, hosts[0]) and not jobs_read_host_key(inventory, masters[0])
+            yield Problem(hosts, BALANCER, shown, problem, "give the load balancer a DNS name of its own.", warning=not is_new_access)
 
 
 def evaluate(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:

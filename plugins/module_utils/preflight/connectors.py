@@ -158,6 +158,4 @@ def _check_s3_credentials(values: Mapping[str, Any], hosts: tuple[str, ...]) -> 
     if values.get("spark_separate_users") and (locations or missing):
         shared = "whatever the hosts' instance role allows" if missing else f"the data in {name_list(list(locations))}"
         fix = "keep private data in buckets that the cluster's credentials cannot access, and let jobs bring their own keys."
-        if str(values.get("spark_history_dir")) in locations:
-            fix += " Event logs can contain secrets, so set spark_history_dir to a mounted directory."
         yield Problem(hosts, VARIABLE, "s3", f"Despite spark_separate_users, every user can read and delete {shared}.", fix, warning=True)

@@ -27,6 +27,10 @@ SERVICES = {
     "Connect servers": ("spark_connect", ("spark_defaults", "spark_connect_properties")),
     "applications": (None, ("spark_defaults",)),
 }
+#: The environment variables with Java options that a driver's JVM reads.
+_DRIVER_OPTS = ("SPARK_SUBMIT_OPTS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")
+#: The properties with a driver's Java options.
+_DRIVER_OPTION_KEYS = ("spark.driver.extraJavaOptions", "spark.driver.defaultJavaOptions")
 
 #: Matches $NAME, ${NAME}, ${NAME:-text} and ${NAME:+text}.
 _REFERENCE = re.compile(r"\$(\w+)|\$\{(\w+)(?::?([-+])((?:\$\{\w+\}|[^}])*))?\}")
@@ -46,6 +50,17 @@ def settings(inventory: Inventory, host: str) -> Iterator[tuple[str, Entry]]:
             else:
                 found |= {name: Entry(name, value, source) for name, value in written(mapping(inventory, host, source)).items()}
         yield from ((service, entry) for entry in found.values())
+
+
+def driver_settings(inventory: Inventory, host: str) -> Iterator[Entry]:
+    """Yield each property that a host's applications or its Connect server may get, including the -D options of their JVMs."""
+    properties = [entry for service, entry in settings(inventory, host) if service in ("applications", "Connect servers")]
+    yield from properties
+    java_options = [entry for entry in properties if entry.name in _DRIVER_OPTION_KEYS]
+    java_options += [entry for name, entry in _environment(inventory, host).items() if name in _DRIVER_OPTS]
+    for entry in java_options:
+        for name, value in _java_properties(inventory, host, entry):
+            yield Entry(name, value, f"{entry.source}, {entry.name}")
 
 
 def _environment(inventory: Inventory, host: str) -> dict[str, Entry]:

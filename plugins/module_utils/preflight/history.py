@@ -1,4 +1,4 @@
-"""Preflight rules for the history server, which must read event logs from the directory that applications write to. No I/O."""
+"""Preflight rules for event logs. The history server must be able to read them, and other users' jobs must not. No I/O."""
 
 from __future__ import annotations
 
@@ -6,15 +6,58 @@ import re
 from collections.abc import Iterator, Mapping
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import effective, security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
 
 GROUP = "spark_history"
 VARIABLE = "spark_history_dir"
 #: Matches an absolute path or the URL of a Hadoop-compatible file system.
 _PLACE = re.compile(r"/.+|file:/.+|[a-z][a-z0-9+.-]*://.+")
+_DIRECTORY_KEY = "spark.eventLog.dir"
+_SCHEME = re.compile(r"([a-z][a-z0-9+.-]*):/")
+#: These file systems enforce the owner and the mode of an event log. An object store gives the same access to all jobs.
+_WITH_PERMISSIONS = ("file", "hdfs", "webhdfs", "swebhdfs", "viewfs")
 
 
 def check(inventory: Inventory) -> Iterator[Problem]:
+    """Yield the problems of the event log directory."""
+    yield from _check_history_server(inventory)
+    yield from _check_privacy(inventory)
+
+
+def _check_privacy(inventory: Inventory) -> Iterator[Problem]:
+    """Reject event logs that every job can read although the cluster has separate users."""
+    found: dict[tuple[str, str], dict[str, None]] = {}
+    separating = set(security.enabled(inventory, "spark_separate_users"))
+    for host in filter(separating.__contains__, inventory.spark_hosts()):
+        for setting in _directories(inventory, host):
+            found.setdefault(setting, {})[host] = None
+    for (variable, directory), hosts in found.items():
+        scheme = _SCHEME.match(directory.strip().lower())
+        if scheme and scheme[1] not in _WITH_PERMISSIONS:
+            yield Problem(
+                tuple(hosts),
+                variable,
+                show("", directory),
+                f"Despite spark_separate_users, every job could read all event logs, because {scheme[1]} has no permissions for each "
+                "user. Event logs contain queries, and the secrets that programs set at run time.",
+                "use a directory that all hosts mount, such as /mnt/shared/spark-history, or remove the setting.",
+            )
+
+
+def _directories(inventory: Inventory, host: str) -> Iterator[tuple[str, str]]:
+    """Yield each setting that names an event log directory for a host's drivers, with that directory.
+
+    A setting also counts while spark.eventLog.enabled is false, because each job can turn on its event log.
+    """
+    if inventory.members(GROUP):
+        yield VARIABLE, str(inventory.get(host, VARIABLE) or "")
+    for entry in effective.driver_settings(inventory, host):
+        if entry.name == _DIRECTORY_KEY:
+            yield f"{entry.source}, {entry.name}", entry.value or ""
+
+
+def _check_history_server(inventory: Inventory) -> Iterator[Problem]:
     """Yield the problems that prevent the history server from reading the event logs of all applications."""
     servers, hosts = tuple(inventory.members(GROUP)), inventory.spark_hosts()
     if not servers:
@@ -38,7 +81,7 @@ def check(inventory: Inventory) -> Iterator[Problem]:
             "use a value such as /mnt/shared/spark-history or hdfs://host:8020/spark-history.",
         )
     for value, where in inventory.by_value("spark_defaults", hosts):
-        other = str(value.get("spark.eventLog.dir") or "") if isinstance(value, Mapping) else ""
+        other = str(value.get(_DIRECTORY_KEY) or "") if isinstance(value, Mapping) else ""
         if other and _path(other) != _path(place):
             yield Problem(
                 where,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import JOB_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import web_logins
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int, as_list
@@ -234,8 +235,14 @@ def _separate_users(inventory: Inventory, hosts: list[str]) -> Iterator[Problem]
             yield Problem(everywhere, f"{where}, queues", unknown[0], "This queue does not exist.", "add it to spark_queues, or remove it.")
 
 
+def jobs_read_host_key(inventory: Inventory, host: str) -> bool:
+    """Return whether jobs on a host can read the key of its certificate host_web."""
+    runs_jobs = any(host in inventory.members(group) for group in JOB_GROUPS)
+    return runs_jobs and not as_bool(inventory.get(host, "spark_separate_users", False))
+
+
 def _shared_names(inventory: Inventory, hosts: list[str]) -> Iterator[Problem]:
-    """Warn if a name in the masters' certificates_extra_names also goes into a certificate whose key submitted code can read."""
+    """Find names in the masters' certificates_extra_names that also go into host_web. Reject them if jobs can read its key."""
     extra = inventory.by_value("certificates_extra_names", inventory.members("spark_masters"))
     reserved = {_host_name(name) for names, _ in extra for name in as_list(names) or ()}
     for variable, members in (
@@ -250,7 +257,8 @@ def _shared_names(inventory: Inventory, hosts: list[str]) -> Iterator[Problem]:
                     "impersonate the masters to collect passwords and tokens."
                 )
                 fix = "use a DNS name that the masters' users do not connect to. It may have the same address."
-                yield Problem(same, variable, show(variable, value), problem, fix, warning=True)
+                is_readable = any(jobs_read_host_key(inventory, host) for host in same)
+                yield Problem(same, variable, show(variable, value), problem, fix, warning=not is_readable)
 
 
 def _host_name(value: object) -> str:

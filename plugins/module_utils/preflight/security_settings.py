@@ -45,6 +45,8 @@ COMPUTED = {
     r"spark\.sparkd\.(web|zookeeper)\.tls\..*|spark\.ssl\.(ui|historyServer)\.(key|trust)Store.*": "certificates_provided",
     r"spark\.sparkd\.rest\.keyFile|spark\.org\.apache\.spark\.ui\.JWSFilter\.param\..*": "sparkd_rest_key",
 }
+#: Another port weakens no protection, so it is only a warning in Connect's properties or in a shell expansion.
+_PORT = re.compile(r".*\.port(\.maxRetries)?")
 #: The zoo.cfg settings that the role writes for TLS, or that would admit clients without a certificate.
 ZOO_CFG_TLS = re.compile(
     r"secureClientPort(Address)?|serverCnxnFactory|sslQuorum|(client\.)?portUnification|ssl\.(quorum\.)?((key|trust)Store\..*|clientAuth)"
@@ -53,7 +55,7 @@ ZOO_CFG_TLS = re.compile(
 
 def check(inventory: Inventory) -> list[Problem]:
     """Return the problems with the settings of hosts that have cluster_secure or zookeeper_tls."""
-    hosts: dict[tuple[owned.Entry, bool], dict[str, None]] = {}  # by entry, and by whether a conflict is only a warning
+    hosts: dict[tuple[owned.Entry, bool], dict[str, None]] = {}  # by entry, and by whether _strict lacks the entry
     services: dict[owned.Entry, dict[str, None]] = {}
     for host in filter(inventory.spark_hosts().__contains__, enabled(inventory)):
         strict = _strict(inventory, host)
@@ -65,16 +67,17 @@ def check(inventory: Inventory) -> list[Problem]:
                 hosts.setdefault((entry, True), {})[host] = None
                 services.setdefault(entry, {})[service] = None
     problems = []
-    for (entry, warning), same in hosts.items():
+    for (entry, is_indirect), same in hosts.items():
         if trouble := _conflict(entry.name, (entry.value or "").strip()):
-            problem = f"{trouble[0]} The value is in effect for {name_list(list(services[entry]))}." if warning else trouble[0]
+            problem = f"{trouble[0]} The value is in effect for {name_list(list(services[entry]))}." if is_indirect else trouble[0]
+            warning = is_indirect and bool(_PORT.fullmatch(entry.name))
             shown = show(entry.name, entry.value)
             problems.append(Problem(tuple(same), f"{entry.source}, {entry.name}", shown, problem, trouble[1], warning))
     return [*problems, *_zookeeper(inventory)]
 
 
 def _strict(inventory: Inventory, host: str) -> list[owned.Entry]:
-    """Return the settings whose conflicts are errors. Other conflicts are warnings, because existing clusters may have them."""
+    """Return the settings that are checked even if another source overrides them."""
     entries = owned.java_options(inventory, host, ("master", "worker", "shuffle", "history"))
     for variable in ("spark_defaults", "spark_daemon_properties", "spark_history_properties"):
         entries += [owned.Entry(name, value, variable) for name, value in written(owned.mapping(inventory, host, variable)).items()]

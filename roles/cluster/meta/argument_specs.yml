@@ -225,6 +225,7 @@ argument_specs:
         description: >-
           Event log directory, used if the group spark_history has hosts. It must be a Hadoop URL or a directory that is mounted on all
           Spark hosts. Required if Spark runs on several hosts. Event logging is disabled on a host that lacks the directory.
+          With spark_separate_users, it must be a mounted directory or on HDFS.
           On a single host, empty means spark_state_dir/history.
         default: ""
       spark_warehouse_dir:

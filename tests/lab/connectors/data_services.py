@@ -8,8 +8,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import data_servers
+import pyarrow
 from data_servers import NO_METADATA
-from labs import GATEWAY, Lab, run
+from labs import GATEWAY, Lab, run, until
 
 HERE = Path(__file__).parent
 QUICK = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
@@ -19,7 +20,7 @@ WORKERS = ("spark-b", "spark-c")
 GROUPS = {
     # With two workers, an executor that is not on the driver's host is on a known host.
     "spark_workers": {host: {} for host in WORKERS},
-    # Jobs write event logs to S3 only if the cluster has a history server.
+    # Jobs write event logs only if the cluster has a history server.
     "spark_history": {"spark-a": {}},
 }
 VARIABLES = {
@@ -53,10 +54,20 @@ def deploy_with_recipes(lab: Lab, directory: Path, headings: list[str], override
         data_servers.postgresql(directory / "postgresql.log", GATEWAY, password, DATABASE_SETUP) as database,
     ):
         recipes = data_servers.recipes(headings, s3, {"db.example.com": database})
+        # With separate users, preflight rejects event logs on S3.
+        recipes["spark_history_dir"] = "/srv/shared/spark-history"
         lab.set_variables(recipes | {"vault_catalog_password": password, "spark_environment": ENVIRONMENT} | (overrides or {}))
         lab.deploy()
         lab.write_bundle("bob")
         yield Servers(s3, database, password, recipes)
+
+
+def read_event_log(lab: Lab, application: str) -> str:
+    """Return an application's event log, after Spark has finished the file."""
+    path = lab.shared / f"spark-history/{application}.zstd"
+    until(path.exists, "the event log")
+    with pyarrow.input_stream(str(path), compression="zstd") as stream:
+        return stream.read().decode()
 
 
 class Laptop:

@@ -119,7 +119,6 @@ def test_the_clusters_keys_apply_only_to_its_buckets_and_stay_out_of_bundles():
         (S3 | {"spark_s3_locations": [], "spark_warehouse_dir": ""}, "spark_s3_locations", False, "names none"),
         (S3 | {"spark_warehouse_dir": "s3://a/b"}, "spark_warehouse_dir", False, "s3a://"),
         (S3 | {"spark_separate_users": True}, "spark_connectors", True, "read and delete the data in s3a://lake"),
-        (S3 | {"spark_separate_users": True, "spark_history_dir": "s3a://logs/a"}, "spark_connectors", True, "a mounted directory"),
         (S3 | {"spark_s3_locations": ["lake.2024/data"]}, "spark_s3_locations", False, "bucket's name"),
         (S3 | {"spark_warehouse_dir": "s3a://my_lake/w"}, "spark_warehouse_dir", False, "bucket's name"),
         (S3_AND_DELTA | {"spark_version": "4.0.4"}, "spark_connectors", False, "use Spark 4.1.4"),

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from inventories import LAB, inventory, one
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import history
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules as preflight_rules
 
 WITH = {**LAB, "spark_history": ["spark82"]}
@@ -47,3 +48,43 @@ def test_a_missing_invalid_or_conflicting_directory_is_rejected(
 def test_the_same_directory_in_spark_defaults_is_accepted() -> None:
     same = {"spark_history_dir": "/a", "spark_defaults": {"spark.eventLog.dir": "file:///a/"}}
     assert not preflight_rules.check(inventory(WITH, same))
+
+
+USERS = {"cluster_secure": True, "spark_separate_users": True}
+ON_S3 = {"spark.eventLog.dir": "s3a://logs/spark"}
+OPTION = "-Dspark.eventLog.dir=s3a://logs/spark"
+
+
+@pytest.mark.parametrize("place", ["s3a://logs/spark", " s3://logs ", "gs://logs/a", "abfss://logs@account.example/a"])
+def test_separate_users_reject_a_history_directory_in_an_object_store(place: str) -> None:
+    found = one(list(history.check(inventory(WITH, USERS | {"spark_history_dir": place}))))
+    assert not found.warning and found.variable == "spark_history_dir" and "every job could read" in found.problem
+    assert not list(history.check(inventory(WITH, {"spark_history_dir": place})))
+
+
+@pytest.mark.parametrize(
+    ("variables", "source"),
+    [
+        ({"spark_defaults": ON_S3 | {"spark.eventLog.enabled": True}}, "spark_defaults"),
+        ({"spark_defaults": {"spark.eventLog.dir": "S3A://logs/spark"}}, "spark_defaults"),
+        ({"spark_connect_properties": ON_S3}, "spark_connect_properties"),
+        ({"spark_defaults": {"spark.driver.extraJavaOptions": f"-Xss1m {OPTION}"}}, "spark_defaults, spark.driver.extraJavaOptions"),
+        ({"spark_environment": {"JAVA_TOOL_OPTIONS": OPTION}}, "spark_environment, JAVA_TOOL_OPTIONS"),
+        ({"spark_environment_lines": [f'export SPARK_SUBMIT_OPTS="$A {OPTION}"']}, "spark_environment_lines, SPARK_SUBMIT_OPTS"),
+    ],
+    ids=str,
+)
+def test_separate_users_reject_an_object_store_from_any_other_source(variables: dict[str, Any], source: str) -> None:
+    groups = {**LAB, "spark_connect": ["spark84"]}
+    found = one(list(history.check(inventory(groups, USERS | variables))))
+    assert not found.warning and found.variable == f"{source}, spark.eventLog.dir"
+    assert not list(history.check(inventory(groups, variables)))
+
+
+@pytest.mark.parametrize("place", ["/mnt/shared/history", "file:///mnt/shared", "hdfs://n:8020/history"])
+def test_separate_users_accept_a_file_system_with_permissions(place: str) -> None:
+    assert not list(history.check(inventory(WITH, USERS | {"spark_history_dir": place, "spark_defaults": {"spark.eventLog.dir": place}})))
+
+
+def test_a_history_directory_without_a_history_server_gets_no_event_logs() -> None:
+    assert not list(history.check(inventory(LAB, USERS | {"spark_history_dir": "s3a://logs/spark"})))

@@ -98,7 +98,6 @@ NO_AUTH = "-Dspark.authenticate=false"
     [
         ({"spark_connect_properties": {"spark.ssl.ui.needClientAuth": False}}, "spark_connect_properties", "Connect servers"),
         ({"spark_connect_properties": {"spark.ssl.ui.enabled": False}}, "spark_connect_properties", "Connect servers"),
-        ({"spark_connect_properties": {"spark.ui.port": 4040}}, "spark_connect_properties", "Connect servers"),
         (lines(f'export SPARK_MASTER_OPTS="$SPARK_MASTER_OPTS {OPEN}"'), "spark_environment_lines, SPARK_MASTER_OPTS", "masters"),
         (lines(f'SPARK_MASTER_OPTS="${{SPARK_MASTER_OPTS:+$SPARK_MASTER_OPTS }}{OPEN}"'), "SPARK_MASTER_OPTS", "masters"),
         (lines(f'SPARK_MASTER_OPTS="${{SPARK_MASTER_OPTS:-{OPEN}}}"'), "SPARK_MASTER_OPTS", "masters"),
@@ -114,9 +113,13 @@ NO_AUTH = "-Dspark.authenticate=false"
     ],
     ids=str,
 )
-def test_a_weakening_setting_from_any_other_source_is_a_warning(variables: dict[str, Any], variable: str, service: str) -> None:
+def test_a_weakening_setting_from_any_other_source_is_rejected(variables: dict[str, Any], variable: str, service: str) -> None:
     problem = one(with_all_services(**variables))
-    assert problem.warning and variable in problem.variable and f"in effect for {service}" in problem.problem
+    assert not problem.warning and variable in problem.variable and f"in effect for {service}" in problem.problem
+
+
+def test_another_port_in_connects_properties_is_only_a_warning() -> None:
+    assert one(with_all_services(spark_connect_properties={"spark.ui.port": 4040})).warning
 
 
 @pytest.mark.parametrize(
@@ -168,10 +171,25 @@ def test_a_weak_password_or_secret_is_a_warning_without_the_value(variables: dic
         ("spark_history_url", "https://[::2]:1/h"),
     ],
 )
-def test_a_name_of_the_masters_in_the_readable_certificate_is_a_warning(variable: str, value: str) -> None:
+def test_a_name_of_the_masters_in_the_readable_certificate_is_rejected(variable: str, value: str) -> None:
     assert with_all_services(certificates_extra_names=["other.example.com"], **{variable: value}) == []
     problem = one(with_all_services(certificates_extra_names=["spark.example.com", "::2"], **{variable: value}))
-    assert problem.warning and problem.variable == variable
+    assert not problem.warning and problem.variable == variable
+    assert one(
+        with_all_services(certificates_extra_names=["spark.example.com", "::2"], spark_separate_users=True, **{variable: value})
+    ).warning
+
+
+def test_a_name_of_the_masters_on_a_host_without_jobs_is_only_a_warning() -> None:
+    assert one(problems({"spark82": {"spark_public_dns": "spark.example.com"}}, certificates_extra_names=["spark.example.com"])).warning
+
+
+@pytest.mark.parametrize(
+    ("master", "has_users", "is_warning"), [("spark82", False, False), ("spark83", False, True), ("spark82", True, True)]
+)
+def test_a_balancer_must_not_give_jobs_the_certificate_of_a_master(master: str, has_users: bool, is_warning: bool) -> None:
+    problem = one(with_all_services(spark_connect_balancer=master, spark_separate_users=has_users))
+    assert (problem.variable, problem.warning) == ("spark_connect_balancer", is_warning)
 
 
 @pytest.mark.parametrize(("variable", "value"), [("cluster_secure", False), ("spark_master_uid", 478), ("spark_auth_secret", SECRET)])

@@ -6,9 +6,11 @@ import os
 import pyarrow
 from connect_servers import client_python
 from data_servers import block
-from labs import GATEWAY, run, until
+from labs import GATEWAY, run
 from pyarrow.dataset import dataset
 from pyarrow.parquet import ParquetWriter
+
+from ..data_services import read_event_log
 
 REFERENCE = "reference/connectors.md"
 START = "from pyspark.sql import SparkSession\nspark = SparkSession.builder.getOrCreate()\n"
@@ -84,13 +86,11 @@ except Exception:
     assert job(laptop, code, bundle="bob").splitlines() == [servers.password, "created saved", "failed"]
 
 
-def test_the_event_log_is_finished_and_hides_only_submitted_secrets(servers, laptop, tmp_path):
+def test_the_event_log_is_finished_and_hides_only_submitted_secrets(lab, servers, laptop, tmp_path):
     (tmp_path / "secret").write_text("spark.submitted.password first-canary\n")
     code = 'spark.conf.set("spark.own.password", "second-canary")\nspark.range(10).collect()\nprint(spark.sparkContext.applicationId)'
     application = job(laptop, code, "--load-spark-defaults", "--properties-file", tmp_path / "secret")
-    (path,) = until(lambda: [path for path in servers.s3.objects("logs/spark") if application in path], "the event log")
-    assert path == f"logs/spark/{application}.zstd"
-    events = servers.s3.read(path)
+    events = read_event_log(lab, application)
     assert [secret for secret in (servers.password, "first-canary", "second-canary") if secret in events] == ["second-canary"]
 
 
@@ -108,7 +108,7 @@ query.stop()
     assert "warning: A stream's checkpoint is not shared" in laptop.shell("sh", "-c", command)
 
 
-def test_a_job_with_the_default_sizes_rewrites_a_gigabyte(servers, laptop):
+def test_a_job_with_the_default_sizes_rewrites_a_gigabyte(lab, servers, laptop):
     groups_per_file, rows_per_group, row_bytes = 4, 128_000, 1000
     schema = pyarrow.schema({"id": pyarrow.int64(), "payload": pyarrow.binary()})
     total = 0
@@ -127,5 +127,5 @@ print(spark.sparkContext.applicationId, spark.conf.get("spark.executor.memory"))
     assert int(heap.removesuffix("m")) < 1500
     assert servers.s3.column("lake/data/rewritten") == list(range(total))
     assert sum(info.size for info in servers.s3.files.get_file_info(servers.s3.objects("lake/data/rewritten"))) > 10**9
-    events = [json.loads(line) for line in servers.s3.read(f"logs/spark/{application}.zstd").splitlines()]
+    events = [json.loads(line) for line in read_event_log(lab, application).splitlines()]
     assert {event["Task End Reason"]["Reason"] for event in events if event["Event"] == "SparkListenerTaskEnd"} == {"Success"}

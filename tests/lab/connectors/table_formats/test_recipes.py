@@ -11,7 +11,7 @@ import pytest
 from data_servers import block, spark_home
 from labs import GATEWAY, run, until
 
-from ..data_services import HERE, WORKERS
+from ..data_services import HERE, WORKERS, read_event_log
 
 VERSION = "4.1.4"
 SMALL = ["--executor-memory", "900m", "--executor-cores", "1", "--total-executor-cores", "1", "--conf", "spark.sql.shuffle.partitions=1"]
@@ -80,7 +80,7 @@ def test_an_export_with_private_keys_survives_a_leader_kill_and_a_power_cut(lab,
     wait_for_workers(lab)
     assert servers.s3.column("private/orders") == list(range(100_000))
     assert {path.split("/")[2] for path in servers.s3.objects("private/orders")} == {"_SUCCESS", *(f"day={day}" for day in range(5))}
-    (events,) = (servers.s3.read(path) for path in servers.s3.objects("logs/spark") if application in path)
+    events = read_event_log(lab, application)
     assert "ExecutorLostFailure" in events
     assert [text for text in (*servers.s3.keys["ada"], *servers.s3.keys["cluster"], servers.password) if text in events] == []
     jobs = f"/history-server/api/v1/applications/{application}/jobs"
