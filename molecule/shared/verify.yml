@@ -82,7 +82,10 @@
           test "$(ssh -o BatchMode=yes -o StrictHostKeyChecking=yes $host hostname)" = $host
         done
         for host in {{ cluster_spark_hosts | intersect(rejecting_hosts) | join(' ') }}; do
-          ssh -o BatchMode=yes -o StrictHostKeyChecking=yes $host true 2>&1 | grep 'Permission denied (publickey'
+          case $(ssh -o BatchMode=yes -o StrictHostKeyChecking=yes $host true 2>&1) in
+            *'Permission denied (publickey'*) ;;
+            *) exit 1 ;;
+          esac
         done
       vars:
         rejecting_hosts: "{{ protected_hosts if inventory_hostname in job_hosts else [] }}"
