@@ -118,6 +118,13 @@ def test_settings_that_defeat_a_secure_cluster_are_rejected(tmp_path: Path) -> N
         assert words in errors, output
 
 
+def test_a_retention_time_that_would_delete_all_logs_is_rejected(tmp_path: Path) -> None:
+    properties = {"spark.worker.cleanup.appDataTtl": 7, "spark.history.fs.cleaner.maxAge": 604800}
+    code, output = play(tmp_path, LAB, NOWHERE, everyone={"spark_history_max_age": 30, "spark_daemon_properties": properties})
+    errors = output.partition("2 problems in the inventory; nothing was changed.")[2]
+    assert code != 0 and "spark_history_max_age" in errors and "appDataTtl" in errors, output
+
+
 def test_a_missing_bundle_is_reported_before_any_host_is_contacted(tmp_path: Path) -> None:
     (tmp_path / "bundle").mkdir()
     (tmp_path / "bundle/SHA256SUMS").touch()

@@ -1,4 +1,4 @@
-"""Preflight warnings for values that Spark or Java would reject or misread, and for settings that Spark no longer reads. No I/O."""
+"""Preflight rules for values that Spark or Java would reject or misread, and for settings that Spark no longer reads. No I/O."""
 
 from __future__ import annotations
 
@@ -35,6 +35,8 @@ _LIKE = {
     "spark_log_max_size": "spark.eventLog.rolling.maxFileSize",
     **dict.fromkeys(("spark_history_memory_max", "spark_shuffle_memory_max"), "spark.driver.memory"),
 }
+#: The ages at which logs are deleted. A number that was meant as days would delete all logs.
+_RETENTIONS = ("spark.history.fs.cleaner.maxAge", "spark.worker.cleanup.appDataTtl")
 _SEPARATORS = {":": "colons", " ": "spaces", ",": "commas"}
 
 #: A problem and its fix.
@@ -42,7 +44,7 @@ Trouble = tuple[str, str]
 
 
 def check(inventory: Inventory) -> Iterator[Problem]:
-    """Yield at most one warning for each setting."""
+    """Yield at most one problem for each setting."""
     yield from _check_entries(inventory)
     yield from _check_quantities(inventory)
     yield from _check_zookeeper_options(inventory)
@@ -65,7 +67,7 @@ def _check_entries(inventory: Inventory) -> Iterator[Problem]:
     for entry, same in _collect_entries(inventory).items():
         if entry.value != "" and (trouble := _obsolete(entry.name) or _value(entry.name, (entry.value or "").strip())):
             shown = show(entry.name, entry.value) if entry.value else ""
-            yield Problem(tuple(same), f"{entry.source}, {entry.name}", shown, *trouble, warning=True)
+            yield Problem(tuple(same), f"{entry.source}, {entry.name}", shown, *trouble, warning=not _deletes_logs(entry.name, entry.value))
 
 
 def _check_quantities(inventory: Inventory) -> Iterator[Problem]:
@@ -73,7 +75,12 @@ def _check_quantities(inventory: Inventory) -> Iterator[Problem]:
         for value, hosts in inventory.by_value(variable, inventory.spark_hosts()):
             # Log4j and systemd have their own syntax for units, so only a plain number is checked for them.
             if (str(value).isdecimal() or (value and variable == "spark_history_max_age")) and (trouble := _quantity(like, str(value))):
-                yield Problem(hosts, variable, show(variable, value), *trouble, warning=True)
+                yield Problem(hosts, variable, show(variable, value), *trouble, warning=not _deletes_logs(like, value))
+
+
+def _deletes_logs(name: str, implausible_value: object) -> bool:
+    """Return whether a value is a retention time without a unit."""
+    return name in _RETENTIONS and str(implausible_value).strip().isdecimal()
 
 
 def _check_zookeeper_options(inventory: Inventory) -> Iterator[Problem]:

@@ -176,7 +176,6 @@ def test_a_list_is_joined_with_the_separator_of_its_setting(name: str, items: li
         ("spark_defaults", "spark.network.timeout", 600000, "means seconds"),
         ("spark_defaults", "spark.network.timeout", "10 minutes", "duration"),
         ("spark_defaults", "spark.storage.memoryFraction", 0.5, "spark.memory.fraction"),
-        ("spark_daemon_properties", "spark.worker.cleanup.appDataTtl", 7, "means seconds"),
         ("spark_environment", "PYTHONPATH", "/a,/b", "colons"),
         ("spark_environment", "SPARK_DRIVER_MEMORY", "1.5g", "size"),
         ("spark_environment", "SPARK_CLASSPATH", "/a.jar", "spark_extra_jars"),
@@ -201,8 +200,14 @@ def test_a_single_location_is_not_a_search_path() -> None:
 
 
 @pytest.mark.parametrize(("name", "bad", "good"), [("spark_history_max_age", 30, "30d"), ("spark_log_max_size", "20", "20 MB")])
-def test_a_variable_without_its_unit_is_a_warning(name: str, bad: Any, good: str) -> None:
+def test_a_variable_without_its_unit_is_reported(name: str, bad: Any, good: str) -> None:
     assert "without a unit" in one(check({name: bad})).problem and check({name: good}) == []
+
+
+def test_a_short_retention_time_needs_a_unit() -> None:
+    found = one(check({"spark_daemon_properties": {"spark.worker.cleanup.appDataTtl": 7}}))
+    assert not found.warning and "means seconds" in found.problem
+    assert check({"spark_daemon_properties": {"spark.worker.cleanup.appDataTtl": "7s"}}) == []
 
 
 def test_plausible_numbers_need_no_unit() -> None:
