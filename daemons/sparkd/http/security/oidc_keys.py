@@ -20,7 +20,7 @@ import jwt
 from ...coordination import files
 from ...settings import OidcSettings
 from ...util.tasks import Tasks
-from ...util.tls import client_context
+from ...util.tls import client_context, system_context
 
 log = logging.getLogger(__name__)
 
@@ -96,7 +96,8 @@ class ProviderKeys:
     async def _update(self) -> None:
         issuer, ca_file = self._settings.issuer, self._settings.ca_file
         try:
-            connector = aiohttp.TCPConnector(ssl=await asyncio.to_thread(client_context, ca_file))
+            context = await (asyncio.to_thread(client_context, ca_file) if ca_file else asyncio.to_thread(system_context))
+            connector = aiohttp.TCPConnector(ssl=context)
             session = aiohttp.ClientSession(connector=connector, auto_decompress=False, trust_env=True)
             async with session, asyncio.timeout(TIMEOUT_S):
                 discovery = await _download(session, f"{issuer.rstrip('/')}/.well-known/openid-configuration")

@@ -28,6 +28,7 @@ from sparkd.http.security import oidc, oidc_keys
 from sparkd.http.security.auth import BadToken
 from sparkd.http.security.oidc_keys import ProviderKeys, signing_keys
 from sparkd.settings import OidcSettings
+from sparkd.util import tls
 from sparkd.util.jws import base64url
 from sparkd.util.tasks import Tasks
 
@@ -184,6 +185,15 @@ async def test_rotated_key_is_downloaded_on_demand(provider: Provider, tmp_path:
         assert (await client.web("/json/", headers=old)).status == 200
         provider.rotate("second")
         assert [(await client.web("/json/", headers=each)).status for each in (header(provider.token()), old)] == [200, 403]
+
+
+async def test_without_a_ca_file_the_systems_cas_are_trusted_although_the_unit_hides_them(provider: Provider, tmp_path: Path, monkeypatch):
+    settings = provider.settings()
+    monkeypatch.setenv("SSL_CERT_FILE", "/dev/null")
+    monkeypatch.setattr(tls, "SYSTEM_CA_FILES", (str(settings.ca_file),))
+    monkeypatch.setattr(provider, "settings", lambda: replace(settings, ca_file=None))
+    async with master(provider, tmp_path) as client:
+        assert (await client.web("/json/", headers=header(provider.token()))).status == 200
 
 
 async def test_downloads_are_shared_and_rate_limited(provider: Provider, tmp_path: Path) -> None:
