@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from ...client.rest import ClientError
+from ...client.rest import ClientError, Refused, Unsupported
 from ...client.uploads import Uploads
 from ...core.schedules import COMMIT_VARIABLE, name_problem
 from ...core.values import DriverDescription
@@ -69,6 +69,8 @@ def show_dry_run(options: SubmitOptions, description: Mapping[str, Any], uploads
     try:
         row = _deploy(options, description, uploads)
     except ClientError as error:
+        if isinstance(error, Refused) and not isinstance(error, Unsupported):
+            raise ClientError(f"The leader would reject the schedule: {error}") from None
         report(f"sparkd submit: warning: The schedule was not compared with the stored one: {error}")
         return 0
     report(f"sparkd submit: The schedule {options.name} would be {'created' if row['created'] else 'updated'}.")

@@ -74,6 +74,21 @@ def test_a_dry_run_uploads_nothing(world, project, capsys):
     assert not world.exists() and not [path for path in (world.directory / "m0").rglob("*") if len(path.name) >= 64]
 
 
+def test_a_dry_run_fails_if_the_leader_would_reject_the_schedule(world, capsys):
+    options = ["--schedule", NIGHTLY, "--name", "nightly", "--timeout", "3h", "--notify", "unknown"]
+    assert world.sparkd("submit", *options, "--dry-run", "--", "true") == 1
+    assert "would reject the schedule" in capsys.readouterr().err
+
+
+def test_a_run_that_ended_before_any_leader_recorded_it_keeps_its_commit(world, project, capsys):
+    deploy(world, project, capsys)
+    with world.losing_schedule_writes():
+        world.at("02:00")
+        world.finish()
+    (run,) = world.status()["runs"]
+    assert run["version"].startswith(f"git {git(project, 'rev-parse', 'HEAD')[:12]}")
+
+
 def test_each_run_keeps_its_version_its_duration_and_its_peak_memory(world, project, capsys):
     first = git(project, "rev-parse", "HEAD")
     deploy(world, project, capsys)
