@@ -14,7 +14,7 @@ import pyarrow.parquet
 import pytest
 from http_receiver import receiving
 from project import ROOT
-from pyspark_apps import spark_home
+from spark_programs import home_of
 
 from sparkd.up import LocalCluster
 
@@ -32,7 +32,7 @@ def revenue_of_berlin(data: Path) -> dict[str, Decimal]:
 def test_the_guide_deploys_backfills_repairs_and_rolls_back(tmp_path: Path) -> None:
     project, data = shutil.copytree(ROOT / "examples/pipeline", tmp_path / "shop"), tmp_path / "data"
     data.mkdir()
-    daemon_environ = {**os.environ, "SPARK_HOME": str(spark_home(tmp_path / "spark")), "PYSPARK_PYTHON": sys.executable}
+    daemon_environ = {**os.environ, "SPARK_HOME": str(home_of("4.3")), "PYSPARK_PYTHON": sys.executable}
     with receiving() as (url, notifications):
         (tmp_path / "urls").touch(0o600)
         (tmp_path / "urls").write_text(f"ops {url}\n")
