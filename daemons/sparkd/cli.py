@@ -6,6 +6,7 @@ Exit codes: 0 success, 1 failure, 2 usage or configuration error. Errors print n
 from __future__ import annotations
 
 import importlib
+import io
 import os
 import sys
 from collections.abc import Sequence
@@ -154,6 +155,8 @@ def _drop_output() -> None:
 
 def entry() -> None:
     """Run the command line and exit with its exit code."""
+    if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.encoding != "utf-8":
+        sys.stdout.reconfigure(errors="backslashreplace")  # Names and values can have characters that the locale lacks.
     sys.exit(run(sys.argv[1:]))
 
 

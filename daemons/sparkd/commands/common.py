@@ -117,7 +117,7 @@ def seconds(text: str) -> float:
     try:
         found = parse(text)
     except ValueError as error:
-        raise argparse.ArgumentTypeError(f"{text!r}: {error}") from None
+        raise argparse.ArgumentTypeError(f"{text!r}: expected {error}") from None
     if found < 0:
         raise argparse.ArgumentTypeError(f"{text!r}: must not be negative")
     return found
@@ -131,7 +131,7 @@ def count(least: int, most: int = 1_000_000) -> Any:
         try:
             return IntegerRange(least, most)(text)
         except ValueError as error:
-            raise argparse.ArgumentTypeError(f"{text!r}: {error}") from None
+            raise argparse.ArgumentTypeError(f"{text!r}: expected {error}") from None
 
     return parse
 
@@ -155,7 +155,7 @@ def local_time(value: object) -> str:
 
 def print_json(value: object) -> None:
     """Print a value as JSON on stdout."""
-    print(json.dumps(value, indent=1, ensure_ascii=False))
+    print(json.dumps(value, indent=1, ensure_ascii=sys.stdout.encoding not in ("utf-8", "UTF-8", None)))
 
 
 def table(head: Sequence[str], rows: Sequence[Sequence[object]]) -> str:

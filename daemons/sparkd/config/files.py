@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import codecs
+import contextlib
 import os
 import re
 import signal
@@ -24,7 +25,7 @@ ENV_TIMEOUT_S = 10.0
 #: The character that `read` substitutes for bytes that are not valid UTF-8. It is allowed in comments, but rejected in keys and values.
 UNREADABLE = "\ufffd"
 #: Maximum size of a configuration file in bytes.
-FILE_LIMIT = 1 << 20
+FILE_LIMIT = text_files.SETTINGS_LIMIT
 MIN_SECRET_BYTES = 16
 
 # A bash command that sources spark-env.sh ($1). It then prints the resource limits and the environment variables to stdout, separated
@@ -47,14 +48,18 @@ def read(path: Path) -> str:
 
 
 def _bytes(path: Path) -> bytes:
+    with _as_file_problem(path):
+        return text_files.read_bytes(path)
+
+
+@contextlib.contextmanager
+def _as_file_problem(path: Path) -> Iterator[None]:
     try:
-        with path.open("rb") as file:
-            data = file.read(FILE_LIMIT + 1)
+        yield
     except OSError as error:
         raise FileProblem(f"{path} cannot be read: {error.strerror or error}") from None
-    if len(data) > FILE_LIMIT:
-        raise FileProblem(f"{path} is larger than {FILE_LIMIT >> 20} MiB, the limit for a configuration file")
-    return data
+    except text_files.TextFileError as error:
+        raise FileProblem(str(error)) from None
 
 
 def conf_dir(environ: Mapping[str, str]) -> Path | None:
@@ -213,7 +218,11 @@ def java_options(text: str, name: str) -> tuple[dict[str, tuple[str, str]], list
 
 def properties(text: str) -> dict[str, str]:
     """Parse a properties file like java.util.Properties.load, and trim the values as Spark does. Raises ValueError."""
-    found: dict[str, str] = {}
+    return {key: value for _, key, value in numbered_properties(text)}
+
+
+def numbered_properties(text: str) -> Iterator[tuple[int, str, str]]:
+    """Yield the line number, the key and the value of each entry in a properties file. Raises ValueError."""
     for number, logical in _logical_lines(text):
         end = 0
         while end < len(logical) and logical[end] not in "=: \t\f":
@@ -224,10 +233,9 @@ def properties(text: str) -> dict[str, str]:
         try:
             if UNREADABLE in logical or "\0" in logical:
                 raise ValueError("the line is not UTF-8; save the file as UTF-8, or use an escape such as \\u00e9")
-            found[_unescape(logical[:end])] = _trim(_unescape(value))
+            yield number, _unescape(logical[:end]), _trim(_unescape(value))
         except ValueError as error:
             raise ValueError(f"line {number}: {error}") from None
-    return found
 
 
 def _trim(value: str) -> str:
@@ -277,23 +285,20 @@ def _unescape(text: str) -> str:
 
 def private(path: Path) -> bytes:
     """Return a file's bytes without surrounding whitespace. Raises FileProblem if other users can read or change the file."""
-    return _private_bytes(path).strip()
+    with _as_file_problem(path):
+        _require_private(path)
+        return text_files.read_start(path, FILE_LIMIT).strip()
 
 
 def private_text(path: Path) -> str:
-    """Return a file's text. Raises FileProblem if other users can read or change the file, or if it cannot be decoded."""
-    try:
-        return text_files.decode(_private_bytes(path), path)
-    except text_files.EncodingError as error:
-        raise FileProblem(str(error)) from None
+    """Return a file's text. Raises FileProblem if other users can read or change the file, or if it is too large or not text."""
+    with _as_file_problem(path):
+        _require_private(path)
+        return text_files.read(path)
 
 
-def _private_bytes(path: Path) -> bytes:
-    try:
-        found = path.stat()
-        data = path.read_bytes()[: FILE_LIMIT + 1]
-    except OSError as error:
-        raise FileProblem(f"{path} cannot be read: {error.strerror or error}") from None
+def _require_private(path: Path) -> None:
+    found = path.stat()
     if not stat.S_ISREG(found.st_mode):
         raise FileProblem(f"{path} is not a regular file")
     if found.st_mode & (stat.S_IROTH | stat.S_IWOTH | stat.S_IWGRP):
@@ -301,7 +306,6 @@ def _private_bytes(path: Path) -> bytes:
             f"{path} contains a secret, but other users can read or change it (mode {stat.S_IMODE(found.st_mode):04o}); "
             f"run: chmod 0640 {path}"
         )
-    return data
 
 
 def secret(path: Path) -> bytes:

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 from ..shared.byte_sizes import size
 
-_TIME = re.compile(r"(-?[0-9]+)([a-z]+)?")
+_TIME = re.compile(r"(-?[0-9]{1,19})([a-z]+)?")
 TIME_UNITS = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "min": 60.0, "h": 3600.0, "d": 86400.0}
 INT_MAX = 2**31 - 1
 

@@ -14,7 +14,11 @@ from ..core.submitter import submitter
 from ..core.values import DriverDescription
 from ..errors import NotAlive
 from .interfaces import MasterInterface
+from .responses import BadBody
 from .security.access import identity_of
+
+#: The maximum length of a job's name, which every listing shows. Orchestrators join several ids to a name.
+JOB_NAME_LIMIT = 1000
 
 
 def sees_all(request: web.Request) -> bool:
@@ -37,7 +41,12 @@ def owner_of(daemon: MasterInterface, request: web.Request) -> str:
 
 
 def submitted(daemon: MasterInterface, request: web.Request, description: DriverDescription, claimed: str) -> DriverDescription:
-    """Return a description with its submitter and its owner. `claimed` is the unverified name that the client has sent."""
+    """Return a description with its submitter and its owner. `claimed` is the unverified name that the client has sent.
+
+    Raises BadBody for a name that is too long. Only new submissions have that limit, because stored schedules must keep running.
+    """
+    if len(description.name) > JOB_NAME_LIMIT:
+        raise BadBody(400, f"The job's name has {len(description.name)} characters; use at most {JOB_NAME_LIMIT}.")
     name = submitter(identity_of(request).name, claimed, request.remote or "")
     return replace(description, submitted_by=name, owner=owner_of(daemon, request))
 

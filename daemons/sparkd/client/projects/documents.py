@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import importlib.util
 import re
-import tokenize
 import tomllib
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -74,22 +74,22 @@ class Table:
 
 
 def read_text(path: Path) -> str:
-    """Return the text of a file, with Unix line ends. Raises BuildError if the file cannot be decoded."""
+    """Return the text of a file, with Unix line ends. Raises BuildError if the file is too large or cannot be decoded."""
     try:
-        return _read_python(path) if path.suffix == ".py" else text_files.decode(path.read_bytes(), path)
-    except text_files.EncodingError as error:
+        return _read_python(path) if path.suffix == ".py" else text_files.read(path, text_files.GENERATED_LIMIT)
+    except text_files.TextFileError as error:
         raise BuildError(str(error)) from None
 
 
 def _read_python(path: Path) -> str:
-    """Return the text of a Python file, in the encoding that the file declares. Raises EncodingError."""
+    """Return the text of a Python file, in the encoding that the file declares. Raises TextFileError."""
+    data = text_files.read_bytes(path, text_files.GENERATED_LIMIT)
     try:
-        with tokenize.open(path) as file:
-            source = file.read()
+        source = importlib.util.decode_source(data)
     except (SyntaxError, UnicodeDecodeError):
         raise text_files.EncodingError(path) from None
     if "\0" in source:
-        raise text_files.EncodingError(path)
+        raise text_files.EncodingError(path, source.partition("\0")[0])
     return source
 
 

@@ -7,29 +7,72 @@ import os
 import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from ...client.submit_defaults import Properties
 from ...shared import text_files
 from ...shared.secret_keys import REDACTION_KEY
 from ..common import UsageError, report
 
+if TYPE_CHECKING:
+    from dotenv.parser import Binding
+
 #: These variables describe the machine on which an environment file was written, and would break a job on a worker.
 HOST_VARIABLES = ("PATH", "JAVA_HOME", "SPARK_HOME", "SPARK_LOCAL_IP", "PYSPARK_PYTHON", "PYSPARK_DRIVER_PYTHON")
-_REFERENCE = re.compile(r"\\\$|\$(?P<bare>\w+)|\$\{(?P<braced>\w+)(?::-(?P<default>[^}]*))?\}")
+#: Linux starts no process with a longer variable (MAX_ARG_STRLEN).
+MAX_VALUE_LENGTH = 128 * 1024
+_NAME = re.compile(r"[A-Za-z0-9_.-]+")
+_REFERENCE = re.compile(
+    r"""
+    \\\$
+    | \$ (?P<bare>\w+)
+    | \$\{ (?P<braced>\w+) (?: (?P<operator>:?[-?]) (?P<default>(?:\$\{[^{}]*\}|[^{}])*) )? \}
+    | (?P<unsupported> \$\{ | \$\([^()]*\) )
+    """,
+    re.VERBOSE,
+)
+#: Matches a $NAME that starts a word and is written like a variable.
+_LIKELY_VARIABLE = re.compile(r"(?<!\w)\$[A-Z][A-Z0-9_]+\b")
+_LITERAL_HINT = "If the $ is a part of the value, put the value in single quotes"
+
+
+class _LineError(Exception):
+    """A line is invalid. The message must not quote the line, which may have a secret."""
 
 
 def _expand_variables(text: str, variables: Mapping[str, str]) -> str:
-    """Replace ${NAME}, ${NAME:-DEFAULT}, $NAME and an escaped dollar sign."""
+    """Replace the references to variables, and the escaped dollar signs. Raises _LineError."""
 
     def expand(reference: re.Match[str]) -> str:
+        if reference["unsupported"]:
+            raise _LineError(f"only $NAME, ${{NAME}}, ${{NAME:-DEFAULT}} and ${{NAME:?MESSAGE}} are expanded. {_LITERAL_HINT}")
         if reference["braced"]:
-            return variables.get(reference["braced"]) or reference["default"] or ""
-        if not reference["bare"]:
-            return "$"
-        # An unknown $NAME is usually a part of a password. So is $_, which shells set to the path of the running command.
-        return reference[0] if reference["bare"] == "_" else variables.get(reference["bare"], reference[0])
+            return _expand_braced(reference["braced"], reference["operator"] or "", reference["default"], variables)
+        return _expand_bare(reference, variables) if reference["bare"] else "$"
 
     return _REFERENCE.sub(expand, text)
+
+
+def _expand_braced(name: str, operator: str, default: str, variables: Mapping[str, str]) -> str:
+    """Return the value of ${NAME}. As in a shell, an operator with a colon treats an empty variable as unset."""
+    value = variables.get(name)
+    if value or (value == "" and not operator.startswith(":")):
+        return value
+    if operator.endswith("-"):
+        return _expand_variables(default, variables)
+    subject = f"the variable {name}" if name.isupper() else "a variable in the value"  # Other text may be a part of a password.
+    state = "not set" if value is None else "empty"
+    raise _LineError(f"{subject} is {state}; set it in this shell or on an earlier line, or write ${{NAME:-DEFAULT}}. {_LITERAL_HINT}")
+
+
+def _expand_bare(reference: re.Match[str], variables: Mapping[str, str]) -> str:
+    """Return the value of $NAME. An unknown name is usually a part of a password, and so is $_, which every shell sets."""
+    name = reference["bare"]
+    if name in variables and name != "_":
+        return variables[name]
+    if _LIKELY_VARIABLE.match(reference.string, reference.start()):
+        raise _LineError(f"a variable in the value is not set; set it in this shell or on an earlier line. {_LITERAL_HINT}")
+    return reference[0]
 
 
 def _evaluate(value: str, written: str, variables: Mapping[str, str]) -> str:
@@ -44,22 +87,41 @@ def _evaluate(value: str, written: str, variables: Mapping[str, str]) -> str:
     return _expand_variables(value, variables).replace("\0", "\\")
 
 
+def _parse_line(line: Binding, variables: Mapping[str, str]) -> tuple[str, str]:
+    """Return the name and the value of a line that is not a comment. Raises _LineError."""
+    written = line.original.string.partition("=")[2].lstrip()
+    is_end_of_base64 = written.rstrip() == "="  # A wrapped key can end with a line such as AbCd==.
+    if line.key is None or line.value is None or not _NAME.fullmatch(line.key) or is_end_of_base64:
+        raise _LineError("expected NAME=VALUE, with matching quotes. A value with several lines needs quotes")
+    if written.startswith(("\N{LEFT DOUBLE QUOTATION MARK}", "\N{LEFT SINGLE QUOTATION MARK}")):
+        raise _LineError("the value starts with a typographic quote; use straight quotes")
+    value = _evaluate(line.value, written, variables)
+    if len(value) > MAX_VALUE_LENGTH:
+        raise _LineError(f"the value is longer than {MAX_VALUE_LENGTH} characters; pass the data in a file with --files")
+    return line.key, value
+
+
 def _read(path: str) -> dict[str, str]:
     from dotenv.parser import parse_stream
 
     if not Path(path).exists():
         raise UsageError(f"--env-file {path}: there is no such file")
     try:
-        text = text_files.decode(Path(path).read_bytes(), Path(path))
-    except text_files.EncodingError as error:
+        text = text_files.read(Path(path))
+    except text_files.TextFileError as error:
         raise UsageError(f"--env-file {error}") from None
     values: dict[str, str] = {}
+    variables = dict(os.environ)
     for line in parse_stream(io.StringIO(text)):
-        if line.error:  # The message omits the line, which may have a secret.
+        if line.key is None and not line.error:
+            continue
+        try:
+            name, value = _parse_line(line, variables)
+        except _LineError as error:
             number = line.original.line + line.original.string.removesuffix(line.original.string.lstrip()).count("\n")
-            raise UsageError(f"--env-file {path}, line {number}: expected NAME=VALUE, with matching quotes")
-        if line.key and line.value is not None:
-            values[line.key] = _evaluate(line.value, line.original.string.partition("=")[2].lstrip(), os.environ | values)
+            raise UsageError(f"--env-file {path}, line {number}: {error}") from None
+        values[name] = value
+        variables[name] = value
     if skipped := [name for name in HOST_VARIABLES if values.pop(name, None) is not None]:
         report(f"sparkd submit: Skipping {', '.join(skipped)} in {path}, because the workers have their own values.")
     return values

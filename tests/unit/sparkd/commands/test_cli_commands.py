@@ -153,12 +153,12 @@ def test_tables(capsys: Captured) -> None:
 def test_long_name_widens_only_its_own_row(capsys: Captured) -> None:
     with Masters(1) as masters:
         argv = ["--masters", masters.text]
-        for name in ("n" * 5000, "short"):
+        for name in ("n" * 1000, "short"):
             assert cli.run(["submit", *argv, "--name", name, "--", "true"]) == 0
         capsys.readouterr()
         assert cli.run(["list", "drivers", *argv]) == 0
         lengths = sorted(len(line) for line in capsys.readouterr().out.splitlines())
-    assert lengths[-1] > 5000
+    assert lengths[-1] > 1000
     assert lengths[-2] < 200
 
 
