@@ -38,12 +38,26 @@ _EXISTING_OUTPUT = (
     " or write may have left the directory, which then contains only _temporary, or has no _SUCCESS file. In that case, check that no job"
     " writes there, delete the directory, and submit the job again. Otherwise, choose another path."
 )
+_OTHER_SCALA = (
+    "A jar or a package is built for Scala {built_for}, but the job's Spark has Scala {actual}. In --jar, --jars and --packages, use builds"
+    " for the job's Spark, whose names usually contain _{actual}. Alternatively, select another Spark with --spark-version."
+)
 
+_LINKAGE_ERRORS = (b"NoClassDefFoundError", b"NoSuchMethodError")
+#: These patterns match a missing class or method that only one version of Scala's library has. A method starts with its return type.
+_MISSING_SCALA_2_12 = re.compile(
+    rb"(?:NoClassDefFoundError: |NoSuchMethodError: ')scala[./](?:Serializable\b|Cloneable\b|collection[./]"
+    rb"(?:Gen[A-Z]|Traversable|(?:Seq|Iterable|Map|Set)Like|generic[./]CanBuildFrom|mutable[./](?:WrappedArray|ArrayOps)))"
+)
+_MISSING_SCALA_2_13 = re.compile(
+    rb"(?:NoClassDefFoundError: |NoSuchMethodError: ')scala[./](?:\$less\$colon\$less|jdk[./]CollectionConverters|collection[./]"
+    rb"(?:IterableOnce|(?:Seq|Iterable|Map|Set|Array|String)Ops|immutable[./]ArraySeq|(?:\w+[./])?StrictOptimized))"
+)
 _BARRIER_ERROR = b"Barrier execution mode does not support dynamic resource allocation"
 #: Matches the error of FileOutputFormat.checkOutputSpecs in both of Hadoop's APIs.
 _EXISTING_OUTPUT_ERROR = re.compile(rb"FileAlreadyExistsException: Output directory (?P<path>[^\x00-\x1f\x7f]{1,1000}?) already exists")
 #: Each error that the scanner reports has one of these texts, or follows a line that has one.
-_ERROR_MARKERS = (b"Lost task ", b"OutOfMemoryError", b"FileAlreadyExistsException", _BARRIER_ERROR)
+_ERROR_MARKERS = (b"Lost task ", b"OutOfMemoryError", b"FileAlreadyExistsException", _BARRIER_ERROR, *_LINKAGE_ERRORS)
 #: Matches the start of a task's error. With a local master, the executor's id is "driver".
 _LOST_TASK = re.compile(rb"Lost task \S+ in stage \S+ \(TID \d+\) \((?P<host>[\w.:\[\]-]{1,255}) executor (?P<executor>\d+|driver)\): ")
 #: Matches a line that continues a stack trace of Java or Python.
@@ -207,6 +221,10 @@ class StderrScanner:
             self.cause = _BARRIER
         elif existing := _EXISTING_OUTPUT_ERROR.search(line):
             self.cause = _EXISTING_OUTPUT.format(existing["path"].decode(errors="replace"))
+        elif _MISSING_SCALA_2_12.search(line):
+            self.cause = _OTHER_SCALA.format(built_for="2.12 or older", actual="2.13")
+        elif _MISSING_SCALA_2_13.search(line):
+            self.cause = _OTHER_SCALA.format(built_for="2.13", actual="2.12")
         elif self._task_host and b"No space left on device" in line and not _REMOTE_ERROR.search(line):
             self.cause = f"A task on {self._task_host} ran out of disk space for its scratch files or its output. {_DISK_ADVICE}"
         elif self._task_host and _HEAP_ERROR.search(line):

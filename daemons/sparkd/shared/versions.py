@@ -1,4 +1,4 @@
-"""The Python versions that site.yml installs and that each Spark version supports. No I/O."""
+"""The Python versions that site.yml installs, and the Python and Scala versions that each Spark version supports. No I/O."""
 
 from __future__ import annotations
 
@@ -17,6 +17,15 @@ PYSPARK_PYTHONS = {
     "4.2": ("3.10", ""),
     "4.3": ("3.11", ""),
 }
+#: Matches the Scala version in the name of a jar or a package, such as spark-avro_2.13-4.1.0.jar.
+SCALA_SUFFIX = r"_(2\.1\d)\b(?!\.\d)"
+#: Maps each major version of Spark to the Scala version of the distribution that site.yml installs.
+SPARK_SCALAS = {"3": "2.12", "4": "2.13"}
+
+
+def scala_of(spark: str) -> str:
+    """Return the Scala version of a Spark version, or "" if it is unknown."""
+    return SPARK_SCALAS.get(spark.partition(".")[0], "")
 
 
 def numbers_of(version: str) -> tuple[int, ...]:

@@ -11,7 +11,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settin
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_dict
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import CONDITIONAL_WRITES, CONNECTORS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import numbers_of
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import SCALA_SUFFIX, numbers_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 
 Variables = Mapping[str, Any]
@@ -24,7 +24,7 @@ Lock = dict[str, dict[str, Any]]
 _COORDINATES = re.compile(r"\w[\w.-]*(:\w[\w.+-]*){2,3}", re.ASCII)
 #: These patterns find the Scala version, the Hadoop version and the Spark minor version for which a jar was built.
 _BUILT_FOR = {
-    "Scala": r"_(2\.1\d)\b",
+    "Scala": SCALA_SUFFIX,
     "Hadoop": r"hadoop-(?:aws|azure|azure-datalake|aliyun|gcp)[-:](\d+\.\d+\.\d+)",
     "Spark": r"(?:spark-(?:[\w-]+-kafka-0-10|hadoop-cloud|avro|protobuf)_2\.1\d[-:]|iceberg-spark-runtime-|delta-spark_)([3-9]\.\d+)",
 }

@@ -242,6 +242,27 @@ def test_an_existing_output_directory_is_named_with_the_signs_of_a_killed_write(
     assert all(text in cause for text in ("file:/data/my out ", "killed", "_temporary", "_SUCCESS", "delete"))
 
 
+@pytest.mark.parametrize(
+    ("error", "actual"),
+    [
+        ("NoClassDefFoundError: scala/Serializable", "2.13"),
+        ("NoClassDefFoundError: scala/collection/GenTraversableOnce", "2.13"),
+        ("NoSuchMethodError: 'scala.collection.mutable.WrappedArray scala.Predef$.wrapRefArray(java.lang.Object[])'", "2.13"),
+        ("NoClassDefFoundError: scala/$less$colon$less", "2.12"),
+        ("NoSuchMethodError: 'scala.collection.immutable.ArraySeq scala.runtime.ScalaRunTime$.wrapRefArray(java.lang.Object[])'", "2.12"),
+        ("NoClassDefFoundError: scala/collection/immutable/StrictOptimizedSeqOps", "2.12"),
+        ("NoClassDefFoundError: scala/xml/Elem", ""),
+        ("NoSuchMethodError: 'scala.Option org.apache.spark.SparkConf.other()'", ""),
+    ],
+)
+def test_a_missing_part_of_scalas_library_shows_a_jar_for_another_scala(error: str, actual: str) -> None:
+    cause = excerpt(f": java.lang.{error}\n".encode(), False).cause
+    if actual:
+        assert f"Spark has Scala {actual}." in cause and "2.12" in cause and "2.13" in cause
+    else:
+        assert cause == ""
+
+
 def test_a_rename_conflict_is_not_an_existing_output_directory() -> None:
     error = b": org.apache.hadoop.fs.FileAlreadyExistsException: Rename destination /data/0.json already exists.\n"
     assert excerpt(error, False).cause == ""
