@@ -233,6 +233,7 @@ def test_a_change_keeps_other_versions_and_an_error_hides_the_login(index: Serve
 def test_an_additional_index_does_not_hide_the_files_of_the_main_index(index: Server, monkeypatch: pytest.MonkeyPatch) -> None:
     with Server(private=False) as additional:
         monkeypatch.setenv("PIP_EXTRA_INDEX_URL", additional.url)
+        monkeypatch.setenv("UV_INDEX_STRATEGY", "unsafe-best-match")  # The indexes have different files of armonly.
         publish(additional, "armonly", "1.0", "other; sys_platform == 'win32'")
         publish(additional, "own", "1.0")
         lock = python_lock.resolve(["armonly", "own"], [TARGET])

@@ -49,6 +49,10 @@ class JobVersions:
         with as_client_error():
             return read_offer(self._cluster(), self._spark)
 
+    def offer(self) -> Offer:
+        """Return the workers' versions, with the requested Spark."""
+        return self._offer or self._read_offer()
+
     def _select_if_requested(self) -> None:
         """Select and report the Python of a job that is not a project."""
         if self._python is None and (self._requested_python or self._spark):

@@ -6,9 +6,11 @@ disk_space     the free space below which a worker deletes files
 expiry         when an approaching expiry causes a warning
 health         the thresholds and messages of `sparkd check` and status.yml
 health_metrics extracts the values for those rules from a daemon's metrics
+index_conflicts
+               finds a name under which two package indexes have different packages
 pip_config     reads pip's settings and translates them for uv
 secret_keys    the definition of a secret, and redaction
-text_files     decodes the files that users write
+text_files     reads the files that users write, up to a size limit
 uv_logins      finds a rejected index login in uv's output
 versions       the Python versions that site.yml installs and that each Spark version supports
 """

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator
-from urllib.parse import urlsplit
 
+from .index_conflicts import is_pytorch
 from .secret_keys import public_url
 
 #: With these variables, uv writes its request log to stderr, even with --quiet.
@@ -34,7 +34,8 @@ def describe_rejection(stderr: str, ignored: Collection[tuple[str, int]] = ()) -
     """Return the error message for a rejected login, or "". `ignored` has pairs of an index URL and its status for a missing package."""
     allowed = {(public_url(url).rstrip("/"), status) for url, status in ignored}
     for url, status in _find_rejections(stderr):
-        if (url, status) not in allowed and not (status == 403 and _is_pytorch(url)):
+        # PyTorch's index has no login, and responds with 403 for a missing package.
+        if (url, status) not in allowed and not (status == 403 and is_pytorch(url)):
             return (
                 f"The index at {url} rejected the login (HTTP {status}). Put a valid login into the index's URL or ~/.netrc. "
                 'If the index needs no login, see "Rejected logins" in docs/reference/project-builds.md.'
@@ -67,8 +68,3 @@ def _find_rejections(stderr: str) -> Iterator[tuple[str, int]]:
 
 def _extract_log(stderr: str) -> str:
     return "".join(_LOG_LINE.findall(stderr))
-
-
-def _is_pytorch(url: str) -> bool:
-    """Return whether a URL belongs to PyTorch's index, which has no login and responds with 403 for a missing package."""
-    return (urlsplit(url).hostname or "").endswith(".pytorch.org")

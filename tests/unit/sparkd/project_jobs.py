@@ -5,6 +5,7 @@ import base64
 import functools
 import http.server
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -15,6 +16,7 @@ from pathlib import Path
 import pytest
 from wheels import wheel
 
+from sparkd.client import Token
 from sparkd.commands.submit import command as submit
 from sparkd.core.values import DriverDescription, Upload
 from sparkd.processes.launching import staging
@@ -79,6 +81,7 @@ class Laptop:
         self.top, self.url, self._monkeypatch, self._capsys = top, url, monkeypatch, capsys
         self.cluster = {"pythons": {f"{MINOR} x86_64 2.36": "a"}, "python_versions": [PATCH], "spark_versions": ["4.3"]}
         self.cluster["installed"] = {"pythons": [], "sparks": []}
+        self.token = Token()
         self.root = top / "my project"
         self.root.mkdir()
         monkeypatch.chdir(self.root)
@@ -101,6 +104,10 @@ class Laptop:
     def publish(self, name, *versions, index="company", **options):
         for version in versions or ["1.0"]:
             wheel(self.top / "indexes" / index / name, name, version, **options)
+
+    def mirror(self, name, source, target):
+        """Copy the files of a package from one index to another."""
+        shutil.copytree(self.top / "indexes" / source / name, self.top / "indexes" / target / name, dirs_exist_ok=True)
 
     def tool(self, *command):
         """Run a tool from the index that this machine's pip uses."""

@@ -17,13 +17,14 @@ manifests           pyproject.toml, uv.toml, setup.py, setup.cfg and a script's 
 requirements_file   pip's format
 pylock              packages and their files, in the format that uv resolves to and installs from
 ignore_rules        .gitignore and .sparkdignore
+secret_files        the environment files and token files that are not uploaded
 documents, urls     text, TOML and URLs
 
 The environment of a build:
 
 platforms   the workers' Python, architecture and glibc; `stdlib` names their standard modules
 versions    selects the job's Python and Spark; `preferences` reads the project's ranges and its local Python
-indexes     the index settings and logins
+indexes     the index settings and logins; `index_check` protects private packages from public packages of the same name
 tools       runs uv, Poetry and Pipenv; `errors` explains their failures
 uv_resolver runs `uv pip compile`, and prefers wheels and the last versions
 git         lists the files of a repository

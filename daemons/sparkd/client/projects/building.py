@@ -13,14 +13,15 @@ from .packing import pack_installation
 from .platforms import Platform
 from .reading import read_dependencies
 from .resolving import has_spark_extras, resolve
+from .secret_files import SecretFiles
 from .tools import Tools
 from .values import Build, BuiltDirectory, Notice, Project, Request, Resolution
 
 
-def build(request: Request, platform: Platform, cache: Cache, notice: Notice) -> Build:
+def build(request: Request, platform: Platform, cache: Cache, notice: Notice, secrets: SecretFiles) -> Build:
     """Find the project, read its dependencies, and resolve, install and pack them. Raises BuildError, OSError."""
     project = find_project(request, notice)
-    tools = Tools(project.root, platform, collect_indexes(project, notice), cache, notice)
+    tools = Tools(project.root, platform, collect_indexes(project, notice), cache, notice, secrets)
     dependencies = read_dependencies(project, tools)
     resolution = resolve(project, dependencies, tools)
     result = _install_and_pack(project, resolution, dependencies.built, tools)

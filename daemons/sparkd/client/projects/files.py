@@ -18,6 +18,7 @@ from types import MappingProxyType
 from . import git, ignore_rules
 from .ignore_rules import SPARKDIGNORE, IgnoreFile, excludes
 from .placeholders import find_placeholders
+from .secret_files import NO_SECRETS, SecretFiles, describe_omission, is_env_file
 
 NEVER_UPLOADED = frozenset((".git", ".hg", ".svn", "__pycache__"))
 #: A directory with one of these entries is a virtual environment or a conda environment.
@@ -50,14 +51,18 @@ class Files:
         return False
 
 
-def select_files(root: Path, notice: Callable[[str], None], outputs: Collection[str] = (), *, is_project: bool) -> Files:
+def select_files(
+    root: Path, notice: Callable[[str], None], outputs: Collection[str] = (), *, is_project: bool, secrets: SecretFiles = NO_SECRETS
+) -> Files:
     """Select the files for --project or for --working-dir, without the relative paths `outputs`. Raises BuildError, OSError."""
-    return _Selector(root, notice, tuple(outputs), is_project).select()
+    return _Selector(root, notice, tuple(outputs), is_project, secrets).select()
 
 
-def project_files(root: Path, notice: Callable[[str], None], outputs: Collection[str] = ()) -> dict[str, Path]:
+def project_files(
+    root: Path, notice: Callable[[str], None], outputs: Collection[str] = (), secrets: SecretFiles = NO_SECRETS
+) -> dict[str, Path]:
     """Return the files that --working-dir uploads, and report what is left out. Raises BuildError, OSError."""
-    files = select_files(root, notice, outputs, is_project=False)
+    files = select_files(root, notice, outputs, is_project=False, secrets=secrets)
     report_ignored(files.ignored, files.paths, notice)
     return dict(files.paths)
 
@@ -67,17 +72,24 @@ def report_ignored(ignored: Iterable[str], uploaded: Collection[str], notice: Ca
     names = [_printable(name) for name in ignored if name not in uploaded and not CLUTTER.search(name)]
     if not names:
         return
-    names.sort(key=lambda name: (not _is_env_file(name), not name.endswith("/"), "data" not in name.lower(), name.count("/")))
+    names.sort(key=_rank)
     text = f"Left out as ignored: {', '.join(names[:MAX_REPORTED_NAMES])}"
     if len(names) > MAX_REPORTED_NAMES:
         text += f" and {len(names) - MAX_REPORTED_NAMES} more"
     text += f". To upload one, add a line such as !{names[0]} to .sparkdignore."
-    if _is_env_file(names[0]):
+    if _may_have_variables(names[0]):
         text += f" To pass only the variables, use --env-file {names[0]}."
     notice(text)
 
 
-def _is_env_file(name: str) -> bool:
+def _rank(name: str) -> tuple[bool, bool, bool, int]:
+    """Return a key that sorts environment files first, followed by directories and by data."""
+    has_variables = _may_have_variables(name)
+    is_data = "data" in name.lower() and not has_variables
+    return not has_variables, not name.endswith("/"), not is_data, name.count("/")
+
+
+def _may_have_variables(name: str) -> bool:
     return "env" in Path(name).name.split(".")[1:]
 
 
@@ -121,11 +133,12 @@ class _Scope:
 class _Selector:
     """Walks a directory once."""
 
-    def __init__(self, root: Path, notice: Callable[[str], None], outputs: tuple[str, ...], is_project: bool) -> None:
+    def __init__(self, root: Path, notice: Callable[[str], None], outputs: tuple[str, ...], is_project: bool, secrets: SecretFiles) -> None:
         self._root = root
         self._notice = notice
         self._outputs = outputs
         self._is_project = is_project
+        self._secrets = secrets
         self._top = git.find_top(root)
         self._ignores_case = self._top is not None and git.ignores_case(root)
         self._submodules = git.list_submodules(self._top) if self._top and is_project else frozenset()
@@ -165,7 +178,7 @@ class _Selector:
 
     def _read_rules(self, base: Path, *names: str | Path) -> tuple[IgnoreFile, ...]:
         paths = [base / name for name in names]
-        return tuple(ignore_rules.read(path, base, self._ignores_case) for path in paths if path.is_file())
+        return tuple(ignore_rules.read(path, base, self._ignores_case, self._notice) for path in paths if path.is_file())
 
     def _add_git_names(self, names: list[str] | None) -> bool:
         """Record a result of `git ls-files`, and return whether the command succeeded."""
@@ -197,7 +210,12 @@ class _Selector:
                 name += "/"
             evaluate = self._evaluate_for_project if self._is_project else self._evaluate_for_working_dir
             is_selected, entry_scope = evaluate(path, scope)
-            ignored += self._add(name, path, entry_scope) if is_selected else self._skip(name, path, entry_scope)
+            if is_env_file(path) and not any(file.includes_env_file(path) for file in scope.rules):
+                is_selected = False
+            if (is_selected or is_env_file(path)) and self._secrets.matches(path):
+                self._notice(describe_omission(_printable(name)))
+            else:
+                ignored += self._add(name, path, entry_scope) if is_selected else self._skip(name, path, entry_scope)
         return ignored
 
     def _evaluate_for_project(self, path: Path, parent: _Scope) -> tuple[bool, _Scope]:

@@ -3,19 +3,28 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 from pathspec import GitIgnoreSpec
 
 from .documents import read_text
+from .errors import BuildError
 
 SPARKDIGNORE = ".sparkdignore"
 #: In git, a pattern matches only the entry that it names. In pathspec, it also matches everything below that entry, so `!data/` would
 #: include an ignored data/.env. This impossible last component is appended to both patterns and paths, which prevents such matches.
 _END = "/\0"
 _TRAILING_SPACES = re.compile(r"(?<!\\) +$")
+#: These patterns are valid in git's syntax, but do not match what their author means. Each has its remedy.
+_TYPOS = (
+    (re.compile(r"\s#"), "Put the comment on a line of its own."),
+    (re.compile(r"\\[\w.]|\w\\\*|(?<!\\)\\$"), "Separate directories with / instead of a backslash."),
+    (re.compile(r"^!?\.\.?/"), "Write the path without ./ or ../, such as /data for the directory beside this file."),
+    (re.compile(r"^!?\s+\S"), "Remove the space before the name."),
+    (re.compile(r"""^!?(["']).*\1$"""), "Remove the quotes."),
+)
 
 
 @dataclass(frozen=True)
@@ -29,11 +38,19 @@ class IgnoreFile:
     for_directories: GitIgnoreSpec
     #: Whether any pattern starts with `!`.
     has_exceptions: bool
+    #: The patterns that start with `!` and name an environment file. A general pattern such as `!*` does not include such a file.
+    env_file_exceptions: GitIgnoreSpec
 
     def excludes(self, path: Path, is_directory: bool) -> bool | None:
         """Return whether the last matching pattern excludes an entry, or None if no pattern matches."""
+        return self._evaluate(self.for_directories if is_directory else self.for_files, path)
+
+    def includes_env_file(self, path: Path) -> bool:
+        """Return whether a pattern such as `!.env` includes a file."""
+        return path.is_relative_to(self.base) and self._evaluate(self.env_file_exceptions, path) is False
+
+    def _evaluate(self, patterns: GitIgnoreSpec, path: Path) -> bool | None:
         name = path.relative_to(self.base).as_posix() + _END
-        patterns = self.for_directories if is_directory else self.for_files
         return patterns.check_file(name.lower() if self.ignores_case else name).include
 
 
@@ -47,13 +64,17 @@ def excludes(files: Sequence[IgnoreFile], path: Path, is_directory: bool) -> boo
     return None
 
 
-def read(path: Path, base: Path, ignores_case: bool) -> IgnoreFile:
+def read(path: Path, base: Path, ignores_case: bool, notice: Callable[[str], None]) -> IgnoreFile:
     """Read an ignore file. `ignores_case` is git's setting, and does not apply to .sparkdignore. Raises BuildError."""
     is_sparkdignore = path.name == SPARKDIGNORE
     ignores_case = ignores_case and not is_sparkdignore
     text = read_text(path)
     if is_sparkdignore:
         text = _strip_line_ends(text)
+    for problem in _find_typos(path, text):
+        if is_sparkdignore:
+            raise BuildError(problem)
+        notice(f"warning: {problem}")  # git accepts the line, and the file may belong to another project.
     if ignores_case:
         text = text.lower()
     patterns = [_TRAILING_SPACES.sub("", line) for line in text.split("\n") if not line.startswith("#")]
@@ -64,7 +85,23 @@ def read(path: Path, base: Path, ignores_case: bool) -> IgnoreFile:
         for_files=_compile(pattern for pattern in patterns if not pattern.endswith("/")),
         for_directories=_compile(pattern.removesuffix("/") for pattern in patterns),
         has_exceptions=any(pattern.startswith("!") for pattern in patterns),
+        env_file_exceptions=_compile(filter(_is_env_file_exception, patterns)),
     )
+
+
+def _is_env_file_exception(pattern: str) -> bool:
+    return pattern.startswith("!") and ".env" in pattern.rpartition("/")[2].lower()
+
+
+def _find_typos(path: Path, text: str) -> Iterator[str]:
+    """Yield a message for each line that has no effect because of a common typo."""
+    for number, line in enumerate(text.split("\n"), 1):
+        if line.lstrip().startswith("#"):
+            continue
+        pattern = _TRAILING_SPACES.sub("", line)
+        remedy = next((remedy for typo, remedy in _TYPOS if typo.search(pattern)), "")
+        if remedy:
+            yield f"{path}, line {number}: the pattern has no effect. {remedy}"
 
 
 def _strip_line_ends(text: str) -> str:

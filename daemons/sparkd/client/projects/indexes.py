@@ -14,6 +14,7 @@ from pathlib import Path
 from types import MappingProxyType
 
 from ...shared import pip_config
+from ...shared.index_conflicts import PYPI, STRATEGY_VARIABLE, is_pypi, is_pytorch
 from ...shared.secret_keys import public_url, redact_urls
 from . import manifests, requirements_file, urls
 from .documents import Table, read_toml
@@ -35,6 +36,10 @@ class Indexes:
     pip: Mapping[str, str]
     #: uv's name for the rule that selects among several indexes. If it is empty, uv's own settings apply.
     strategy: str
+    #: Whether the user has set uv's strategy, and thereby decided which index provides a package.
+    has_own_strategy: bool
+    #: The URLs of pip's extra indexes if `strategy` applies to them, followed by the main index.
+    search_order: tuple[str, ...]
     #: The URLs that contain a login. uv omits logins from its results, so `resolving` restores them.
     logins: tuple[str, ...]
     #: The URLs of the constraints files in pip's and uv's settings.
@@ -61,6 +66,14 @@ class Indexes:
         if self.allows_prereleases:
             variables["UV_PRERELEASE"] = "allow"
         return variables
+
+    def build_variables(self) -> dict[str, str]:
+        """Return the variables for build requirements, which come from the first index that has them, starting with private indexes."""
+        if not self.strategy:
+            return {}
+        # PyTorch's index is last, because it has old copies of packages such as setuptools.
+        order = sorted(self.search_order, key=lambda url: (is_pytorch(url), is_pypi(url)))
+        return {"UV_INDEX": " ".join(order), STRATEGY_VARIABLE: "first-index"}
 
     def pin_variables(self, locked_indexes: Sequence[str]) -> dict[str, str]:
         """Return the variables with which uv finds the files of locked versions. A lock's indexes precede the configured indexes."""
@@ -95,6 +108,7 @@ def collect_indexes(project: Project, notice: Notice) -> Indexes:
     if _has_default_uv_index(project):
         pip.pop("index-url", None)
     strategy = _select_strategy(project, pip, lines, uv_settings, notice)
+    extra_indexes = _list_extra_indexes(pip, lines) if strategy else []
     allows_prereleases = _allows_prereleases(project, pip, lines, uv_settings)
 
     fingerprint = [file.text for file in constraint_files]
@@ -105,6 +119,8 @@ def collect_indexes(project: Project, notice: Notice) -> Indexes:
     return Indexes(
         pip=MappingProxyType(pip),
         strategy=strategy,
+        has_own_strategy=bool(os.environ.get(STRATEGY_VARIABLE)) or any(table.has("index-strategy") for table in uv_settings),
+        search_order=(*extra_indexes, _find_main_index(pip, project, uv_settings)),
         logins=_collect_logins(project, files, configured),
         constraints=(*constraints, *os.environ.get("UV_CONSTRAINT", "").split()),
         allows_prereleases=allows_prereleases,
@@ -192,17 +208,36 @@ def _has_default_uv_index(project: Project) -> bool:
     return settings.has("index-url") or any(index.get("default") for index in settings.tables("index"))
 
 
+def _list_extra_indexes(pip: Mapping[str, str], lines: Sequence[Line]) -> list[str]:
+    if pip_config.is_enabled(pip, "no-index") or any(line.disables_indexes for line in lines):
+        return []
+    extra_indexes = pip_config.uv_variables(pip).get("UV_EXTRA_INDEX_URL", "").split()
+    for line in lines:
+        extra_indexes += line.extra_index_urls
+    return extra_indexes
+
+
+def _find_main_index(pip: Mapping[str, str], project: Project, uv_settings: Sequence[Table]) -> str:
+    """Return the index that uv searches last."""
+    candidates = [os.environ.get("UV_DEFAULT_INDEX"), os.environ.get("UV_INDEX_URL"), pip_config.uv_variables(pip).get("UV_INDEX_URL")]
+    candidates.append(project.requirements_file.index_url)
+    for table in uv_settings:
+        candidates += [index.text("url") for index in table.tables("index") if index.get("default")]
+        candidates.append(table.text("index-url"))
+    return next(filter(None, candidates), PYPI)
+
+
 def _select_strategy(project: Project, pip: Mapping[str, str], lines: Sequence[Line], uv_settings: Sequence[Table], notice: Notice) -> str:
     """Return the strategy for pip's extra indexes, or "" if there are none or uv's own settings order the indexes.
 
-    Only a requirements file gets BEST_MATCH, which lets a public package replace a private package. For the versions of a lock,
+    Both strategies could replace a private package with a public package, which `index_check` prevents. For the versions of a lock,
     `Indexes.pin_variables` overrides the result.
     """
     has_uv_variables = any(map(os.environ.get, ("UV_INDEX", "UV_EXTRA_INDEX_URL", "UV_INDEX_STRATEGY")))
     if has_uv_variables or any(map(_orders_indexes, uv_settings)):
         return ""
-    # A remote file may name an extra index.
-    if not pip.get("extra-index-url") and not any(line.extra_index_urls or urls.is_url(line.include) for line in lines):
+    # A remote file may name an index that `index_check` cannot compare. By default, uv takes a package from the first index that has it.
+    if not _list_extra_indexes(pip, lines) or any(urls.is_url(line.include) for line in lines):
         return ""
     if project.kind is SourceKind.REQUIREMENTS:
         return BEST_MATCH

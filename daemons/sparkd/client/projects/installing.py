@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import email
+import filecmp
+import hashlib
 import re
 import shutil
 import zipfile
@@ -15,9 +17,11 @@ from packaging.requirements import Requirement
 from . import pylock, stdlib
 from .cache import sha256
 from .errors import COMPILED, BuildError
+from .files import select_files
 from .platforms import PROVIDED, Platform
 from .pylock import Package
 from .requirements_file import parse_requirements
+from .secret_files import describe_omission, is_env_file
 from .tools import WITHOUT_COMPILER, Tools
 from .values import BuiltDirectory, Installation, Project, Resolution
 
@@ -59,10 +63,32 @@ def build_directory(source: Path, tools: Tools) -> BuiltDirectory:
     """Build and install the current code of a source directory."""
     output = tools.cache.scratch()
     options = ["--wheel", f"--python={tools.python}", f"--out-dir={output}", str(source)]
-    tools.uv(f"build {source}", "build", options, variables=WITHOUT_COMPILER | tools.setuptools_variables())
+    variables = WITHOUT_COMPILER | tools.setuptools_variables() | tools.indexes.build_variables()
+    tools.uv(f"build {source}", "build", options, variables=variables)
     wheel = next(output.glob("*.whl"))
     _reject_compiled(distributions(wheel))
-    return BuiltDirectory(source, _run_install(str(source), ["--no-cache", "--no-config", str(wheel)], tools))
+    installed = _run_install(str(source), ["--no-cache", "--no-config", str(wheel)], tools)
+    _remove_env_files(installed, source, tools)
+    return BuiltDirectory(source, installed)
+
+
+def _remove_env_files(installed: Path, source: Path, tools: Tools) -> None:
+    """Delete the files such as .env that a build has copied, unless an ignore file of `source` includes them."""
+    copies = {name: path for name, path in list_files(installed).items() if is_env_file(path)}
+    if not copies:
+        return
+    included = list(filter(is_env_file, select_files(source, lambda _: None, is_project=True).paths.values()))
+    for name, path in copies.items():
+        if not any(filecmp.cmp(path, original, shallow=False) for original in included):
+            path.unlink()
+            tools.notice(f"Left out {name} of the built package. To upload it, add the line !{path.name} to {source / '.sparkdignore'}.")
+
+
+def _remove_secret_files(installed: Path, tools: Tools) -> None:
+    for name, path in list_files(installed).items():
+        if tools.secrets.matches(path):
+            path.unlink()
+            tools.notice(describe_omission(f"{name} of the built package"))
 
 
 def _local_files(package: Package) -> list[Path]:
@@ -73,6 +99,8 @@ def _archive_key(packages: Sequence[Package], built_files: Mapping[str, Path], t
     """Return the cache key. It includes the content of local files, which can change without a new version."""
     paths = [path for package in packages for path in _local_files(package)]
     digests = [sha256(path) for path in (*paths, *built_files.values())]
+    if paths:  # A local wheel can contain a secret file, which an archive for other secret files would still have.
+        digests += sorted(hashlib.sha256(content).hexdigest() for content in tools.secrets.contents)
     return tools.cache.entry(pylock.render_without_logins(packages), list(built_files), digests).name
 
 
@@ -94,13 +122,15 @@ def _run_install(name: str, arguments: Sequence[str], tools: Tools) -> Path:
     target = tools.cache.scratch()
     options = [f"--target={target}", "--link-mode=copy", "--no-deps", *arguments]
     # The resolution has already applied these variables, and uv rejects them together with a pylock.toml.
-    tools.uv_for_workers(f"install {name}", "pip install", options, variables={"UV_CONSTRAINT": "", "UV_OVERRIDE": ""})
+    unset = {"UV_CONSTRAINT": "", "UV_OVERRIDE": ""}
+    tools.uv_for_workers(f"install {name}", "pip install", options, variables=unset | tools.indexes.build_variables())
     for script in filter(Path.is_file, target.glob("bin/*")):
         script.write_bytes(_SHEBANG.sub(b"#!/usr/bin/env python3", script.read_bytes()))
     for record in target.glob("*.dist-info/RECORD"):
         rows = record.read_text("utf-8").splitlines(keepends=True)
         record.write_text("".join(row for row in rows if not _VOLATILE_FILE.fullmatch(row.partition(",")[0])), "utf-8")
     _remove_standard_modules(target, tools.platform)
+    _remove_secret_files(target, tools)
     return target
 
 

@@ -10,7 +10,7 @@ from platform import python_version
 
 from packaging.specifiers import InvalidSpecifier, SpecifierSet
 
-from . import urls
+from ...shared.index_conflicts import is_pypi
 from .documents import Table, read_toml
 from .errors import BuildError, OutdatedLock, RejectedLogin, ToolError
 from .lock_pylock import select_packages
@@ -66,7 +66,7 @@ def _check_current(project: Project, tools: Tools, lock: Table, python_option: s
     purpose = f"check {project.source}"
     options = ["--check", python_option, *_script_options(project)]
     # Without pip's indexes, uv may go online only if the lock already uses the public index.
-    is_public = any(urls.is_public_index(package.text("source.registry")) for package in lock.tables("package"))
+    is_public = any(is_pypi(package.text("source.registry")) for package in lock.tables("package"))
     offline = [] if is_public else ["--offline"]
     with contextlib.suppress(RejectedLogin, ToolError):  # The login may be only in pip's settings.
         tools.uv(purpose, "lock", options + offline, variables=tools.setuptools_variables(), with_pip_indexes=False)

@@ -33,6 +33,7 @@ _OPTIONS.add_argument("--extra-index-url", action="append", default=[])
 _OPTIONS.add_argument("-f", "--find-links", action="append", default=[])
 _OPTIONS.add_argument("-r", "--requirement", "-c", "--constraint", dest="include", default="")
 _OPTIONS.add_argument("--trusted-host", action="append", default=[])
+_OPTIONS.add_argument("--no-index", action="store_true")
 _OPTIONS.add_argument("--pre", action="store_true")
 _OPTIONS.add_argument("--hash", action="append", default=[])
 
@@ -56,6 +57,7 @@ class Line:
     index_url: str
     extra_index_urls: tuple[str, ...]
     find_links: tuple[str, ...]
+    disables_indexes: bool
     trusted_hosts: tuple[str, ...]
     allows_prereleases: bool
 
@@ -158,6 +160,7 @@ def parse_line(line: str) -> Line:
         index_url=options.index_url,
         extra_index_urls=tuple(options.extra_index_url),
         find_links=tuple(options.find_links),
+        disables_indexes=options.no_index,
         trusted_hosts=tuple(options.trusted_host),
         allows_prereleases=options.pre,
     )

@@ -9,7 +9,8 @@ from pathlib import Path
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from . import pylock, urls, uv_resolver
+from ...shared.index_conflicts import is_pypi
+from . import index_check, pylock, urls, uv_resolver
 from .errors import BuildError, ToolError
 from .platforms import PROVIDED
 from .pylock import Package
@@ -45,7 +46,7 @@ def _resolve_pins(project: Project, pins: Sequence[Pin], tools: Tools) -> tuple[
             # Only the version is needed, for the comparison with the cluster's Spark.
             packages.append(Package(pin.line.name, next(iter(requirement.specifier)).version))
         else:
-            private_indexes = tuple(url for url in pin.indexes if not urls.is_public_index(url))
+            private_indexes = tuple(url for url in pin.indexes if not is_pypi(url))
             lines_by_indexes.setdefault(private_indexes, []).append(pin.line)
     for indexes, lines in lines_by_indexes.items():
         packages += _find_pinned_files(project.source.name, lines, indexes, tools)
@@ -59,6 +60,7 @@ def _find_pinned_files(source_name: str, lines: Sequence[Line], indexes: Sequenc
     query = uv_resolver.Query(source_name, ("--no-deps",), text)
     candidates = pylock.read(entry) or uv_resolver.run(query, tools, tools.indexes.pin_variables(indexes))
     packages = _apply_hashes(candidates, lines, source_name)
+    index_check.reject_conflicts(packages, lines, (*indexes, *tools.indexes.search_order), tools)
     tools.cache.store(entry, pylock.render_without_logins(packages))
     return packages
 
@@ -97,6 +99,7 @@ def _resolve_source(
         return ()
     query = uv_resolver.Query(project.source_name, source.arguments, stdin)
     packages = uv_resolver.select_versions(query, source.fingerprint, tools, with_spark)
+    index_check.reject_conflicts(packages, project.requirements_file.lines, tools.indexes.search_order, tools)
     return _apply_hashes(packages, project.requirements_file.lines, project.source_name)
 
 

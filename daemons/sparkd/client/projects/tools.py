@@ -14,11 +14,12 @@ from pathlib import Path
 
 from packaging.version import Version
 
-from ...shared import pip_config, uv_logins
+from ...shared import pip_config, text_files, uv_logins
 from .cache import Cache, sha256
 from .errors import NO_COMPILER, OLDEST_UV, BuildError, RejectedLogin, ToolError
 from .indexes import Indexes
 from .platforms import Platform
+from .secret_files import SecretFiles
 from .values import Notice
 
 WITHOUT_COMPILER = {"CC": NO_COMPILER, "CXX": NO_COMPILER}
@@ -33,6 +34,7 @@ class Tools:
     indexes: Indexes
     cache: Cache
     notice: Notice
+    secrets: SecretFiles
 
     def uv(
         self,
@@ -99,7 +101,10 @@ class Tools:
 
     @functools.cached_property
     def _certificates(self) -> Mapping[str, str]:
-        return pip_config.certificates(self.indexes.pip, os.environ, self.cache.scratch())
+        try:
+            return pip_config.certificates(self.indexes.pip, os.environ, self.cache.scratch())
+        except text_files.TextFileError as error:
+            raise BuildError(str(error)) from None
 
     @functools.cached_property
     def _uv_path(self) -> str:

@@ -6,8 +6,6 @@ import os
 from collections.abc import Iterable
 from urllib.parse import SplitResult, unquote, urlsplit
 
-PUBLIC_HOSTS = ("pypi.org", "pypi.python.org")
-
 
 def _split(url: str) -> SplitResult:
     """Return the parts of a URL, which are empty if the URL is invalid. uv reports such a URL without its password."""
@@ -20,11 +18,6 @@ def _split(url: str) -> SplitResult:
 def is_url(location: str) -> bool:
     """Return whether a location is a URL, as opposed to a path."""
     return bool(_split(location).scheme)
-
-
-def is_public_index(url: str) -> bool:
-    """Return whether a URL belongs to PyPI."""
-    return _split(url).netloc in PUBLIC_HOSTS
 
 
 def path_of(url: str) -> str:

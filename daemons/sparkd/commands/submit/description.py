@@ -6,13 +6,14 @@ import os
 from pathlib import Path
 
 from ...client import submit_defaults
+from ...client.job_versions import JobVersions
 from ...client.submit_defaults import Properties
 from ...config.values import memory_mb
 from ...core.scheduling.queues import QUEUE_PROPERTY
 from ...shared.secret_keys import public_url
 from ..common import UsageError, report
-from . import env_files
-from .files import JobFiles, resolve_path
+from . import env_files, scala
+from .files import JobFiles
 from .options import FILE_OPTIONS, SubmitOptions
 from .versions import request_versions
 
@@ -28,7 +29,7 @@ def describe_driver(options: SubmitOptions, properties: Properties, files: JobFi
     The options override this host's `properties` in place, and the files that they name are added to `files`.
     """
     properties.override(dict(map(_parse_conf, options.conf)), "--conf")
-    environment = _read_environment(options, properties)
+    environment = env_files.apply(files.find_env_files(), dict(map(_parse_env, options.env)), properties)
     versions = request_versions(options, properties, environment, files.uploads)
     resource = files.add_program()
     _apply_property_options(options, properties)
@@ -46,6 +47,7 @@ def describe_driver(options: SubmitOptions, properties: Properties, files: JobFi
         description["argv"] = options.driver_arguments
     else:
         description |= _describe_spark_program(options, properties, files, resource)
+        _warn_about_scala(options, properties, versions)
     files.add_requirements()
     return versions.apply(description)
 
@@ -92,13 +94,6 @@ def _apply_driver_options(options: SubmitOptions, properties: Properties) -> Non
             properties.override({key: str(value)}, flag)
 
 
-def _read_environment(options: SubmitOptions, properties: Properties) -> dict[str, str]:
-    """Return the driver's variables. The variables of --env-file are also set for the executors."""
-    variables = dict(map(_parse_env, options.env))
-    paths = [resolve_path(options.directory, path) for path in options.env_file]
-    return env_files.apply(paths, variables, properties)
-
-
 def _parse_conf(text: str) -> tuple[str, str]:
     name, equals, value = text.partition("=")
     if not name or not equals:
@@ -115,6 +110,12 @@ def _parse_env(text: str) -> tuple[str, str]:
     if name not in os.environ:
         raise UsageError(f"--env {name}: the variable is not set in this shell; pass {name}=VALUE")
     return name, os.environ[name]
+
+
+def _warn_about_scala(options: SubmitOptions, properties: Properties, versions: JobVersions) -> None:
+    lists = [options.jar, properties.values.get("spark.jars", ""), properties.values.get("spark.jars.packages", "")]
+    for warning in scala.describe_mismatches(lists, versions.offer):
+        warn(warning)
 
 
 def _warn_if_no_executor_fits(properties: Properties) -> None:

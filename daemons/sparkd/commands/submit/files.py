@@ -33,6 +33,14 @@ class JobFiles:
     uploads: Uploads | None  # None if the job uploads nothing.
     outputs: Collection[str]  # The paths in --output, which are not uploaded.
 
+    def find_env_files(self) -> list[str]:
+        """Return the paths of --env-file, and leave these files out of the uploads. Call this before `add_program`."""
+        paths = [resolve_path(self.options.directory, path) for path in self.options.env_file]
+        if self.uploads is not None:
+            for path in paths:
+                self.uploads.exclude_secret(path)
+        return paths
+
     def add_program(self) -> str:
         """Add the job's directory and its program. Return the driver's resource, which is "" for a command."""
         options = self.options

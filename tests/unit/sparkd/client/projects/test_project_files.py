@@ -9,8 +9,8 @@ from project_jobs import run, tree
 from sparkd.client.projects.files import select_files
 
 DIRECTORIES = ("", "data/", "data/raw/", "src/", "src/data/", "src/data/src/", "my logs/")
-FILES = [directory + name for directory in DIRECTORIES for name in (".env", "key.pem", "a.py", "top.csv", "Export.CSV")] + ["src/raw"]
-COMPONENTS = ("*", "*", "**", "**", "data", "data", "src", "raw", "my logs", ".env", "*.pem", "*.py", "*.csv", "[a-d]*", "[!s]*", "???")
+FILES = [directory + name for directory in DIRECTORIES for name in (".key", "key.pem", "a.py", "top.csv", "Export.CSV")] + ["src/raw"]
+COMPONENTS = ("*", "*", "**", "**", "data", "data", "src", "raw", "my logs", ".key", "*.pem", "*.py", "*.csv", "[a-d]*", "[!s]*", "???")
 IGNORE_FILES = (".git/info/exclude", ".gitignore", "data/.gitignore", "src/.gitignore", "src/data/.gitignore")
 
 
@@ -48,10 +48,10 @@ def test_generated_rules_select_the_same_files_as_git(root):
 @pytest.mark.parametrize(
     ("rules", "uploaded", "ignored"),
     [
-        ({".gitignore": ".env\n*.pem\ndata/", "src/.gitignore": "!data/"}, "src/data/a.py", "src/data/.env"),
+        ({".gitignore": ".key\n*.pem\ndata/", "src/.gitignore": "!data/"}, "src/data/a.py", "src/data/.key"),
         ({"../config/git/ignore": "*.pem", ".gitignore": "data/\n!src/data/"}, "src/data/a.py", "src/data/key.pem"),
         ({".gitignore": "data/**\n!data/top.csv"}, "data/top.csv", "data/a.py"),
-        ({".gitignore": "*\n!*/\n!*.py"}, "src/data/a.py", "src/.env"),
+        ({".gitignore": "*\n!*/\n!*.py"}, "src/data/a.py", "src/.key"),
     ],
 )
 def test_exceptions_apply_with_and_without_git(root, monkeypatch, rules, uploaded, ignored):
@@ -65,13 +65,13 @@ def test_exceptions_apply_with_and_without_git(root, monkeypatch, rules, uploade
 @pytest.mark.filterwarnings("ignore:Possible nested set")
 def test_git_evaluates_the_patterns_that_pathspec_does_not_support(root):
     tree(root, {".gitignore": "[[:upper:]]*"})
-    assert selected(root / "data/raw", is_project=True) == {".env", "key.pem", "a.py", "top.csv"}
+    assert selected(root / "data/raw", is_project=True) == {".key", "key.pem", "a.py", "top.csv"}
 
 
 @pytest.mark.parametrize("is_project", [True, False])
 def test_sparkdignore_includes_a_whole_directory_except_for_its_own_exclusions(root, is_project):
-    tree(root, {".gitignore": "data/\n*.csv", ".sparkdignore": ".env\t", "src/.sparkdignore": "!data/"})
-    assert selected(root, is_project) & {"src/data/top.csv", "src/data/.env", "src/top.csv", "data/a.py"} == {"src/data/top.csv"}
+    tree(root, {".gitignore": "data/\n*.csv", ".sparkdignore": ".key\t", "src/.sparkdignore": "!data/"})
+    assert selected(root, is_project) & {"src/data/top.csv", "src/data/.key", "src/top.csv", "data/a.py"} == {"src/data/top.csv"}
 
 
 @pytest.mark.parametrize("pattern", ["data/", "raw", "data/raw/**", "*"])
@@ -88,9 +88,9 @@ def test_links_submodules_and_empty_directories_are_uploaded_without_ignored_fil
     (root / "lib/link").symlink_to(tree(tmp_path / "shared", {"new.py": ""}))
     expected = {"lib/", "lib/empty/", "lib/submodule/tracked.log"}
     for name in ("submodule", "nested", "link"):
-        tree(root / "lib" / name, {"new.py": "", ".env": ""})
+        tree(root / "lib" / name, {"new.py": "", ".key": ""})
         expected |= {f"lib/{name}/", f"lib/{name}/new.py"}
-    tree(root, {".gitignore": ".env\n*.log", "lib/empty/old.log": ""})
+    tree(root, {".gitignore": ".key\n*.log", "lib/empty/old.log": ""})
     assert {name for name in select_files(root, print, is_project=True).paths if name.startswith("lib/")} == expected
 
 
@@ -98,14 +98,14 @@ def test_a_submodule_whose_git_directory_was_deleted_is_uploaded(root):
     library = tree(root / "vendor", {"lib/a.py": ""})
     run("sh", "-c", "git init && git add . && git -c user.name=a -c user.email=a@example.org commit -m first", cwd=library)
     run("sh", "-c", "git add vendor && rm -rf vendor/.git", cwd=root)
-    tree(root, {".gitignore": ".env", "vendor/lib/.env": ""})
+    tree(root, {".gitignore": ".key", "vendor/lib/.key": ""})
     assert "vendor/lib/a.py" in selected(root, is_project=True)
     assert selected(library, is_project=True) == {"lib/a.py"}
     assert selected(library / "lib", is_project=True) == {"a.py"}
 
 
 def test_the_outer_ignore_rules_apply_in_a_git_hook(root, monkeypatch):
-    tree(root, {".gitignore": ".env\n*.pem"})
+    tree(root, {".gitignore": ".key\n*.pem"})
     monkeypatch.setenv("GIT_DIR", str(root / ".git"))
     assert selected(root / "data/raw", is_project=True) == {"a.py", "top.csv", "Export.CSV"}
 

@@ -51,6 +51,7 @@ def test_generated_index_options_select_the_same_versions_as_pip(laptop, monkeyp
     laptop.write({"base.txt": "\n".join(lines[:split]), "requirements.txt": "\n".join(["-r base.txt", *lines[split:], *requirements])})
     laptop.write({"limits.txt": "package0<2\npackage1<3", "pip-limits.txt": "package1<2\npackage2<2\npackage3<3\nunused==1"})
     monkeypatch.setenv("PASSWORD", "sesame")
+    monkeypatch.setenv("UV_INDEX_STRATEGY", "unsafe-best-match")  # The indexes have different packages under each name.
     for name, value in {"PIP_EXTRA_INDEX_URL": f"{laptop.url}/configured", "PIP_CONSTRAINT": "pip-limits.txt"}.items():
         if rng.random() < 0.6:
             monkeypatch.setenv(name, value)
@@ -63,6 +64,7 @@ def extra(laptop):
     """The URL of an index with an old copy of a package."""
     laptop.publish("rates", "2.0", "3.0")
     laptop.publish("rates", "1.0", index="extra")
+    laptop.mirror("rates", "extra", "company")
     return f"{laptop.url}/extra"
 
 
@@ -112,7 +114,8 @@ def test_pips_strategy_applies_to_a_pyproject_only_on_request(laptop, extra, mon
 def test_a_locked_version_is_found_if_the_extra_index_has_it_only_for_other_platforms(laptop, extra, monkeypatch):
     monkeypatch.setenv("PIP_EXTRA_INDEX_URL", extra)
     laptop.publish("rates", "2.0", index="extra", tag="py3-none-win_amd64")
-    laptop.write({"Pipfile.lock": json.dumps({"_meta": {}, "default": {"rates": {"version": "==2.0"}}})})
+    digest = hashlib.sha256((laptop.top / "indexes/company/rates/rates-2.0-py3-none-any.whl").read_bytes()).hexdigest()
+    laptop.write({"Pipfile.lock": json.dumps({"_meta": {}, "default": {"rates": {"version": "==2.0", "hashes": [f"sha256:{digest}"]}}})})
     assert laptop.output() == "2.0"
 
 
@@ -156,6 +159,7 @@ def test_versions_and_archives_that_0_5_0_cached_are_not_reused(laptop, monkeypa
     laptop.write({"requirements.txt": f"--extra-index-url {laptop.url}/extra\nrates"})
     cache_as_0_5_0(laptop, monkeypatch)
     laptop.publish("rates", "2.0", index="extra")
+    laptop.mirror("rates", "company", "extra")
     assert laptop.output() == "2.0"
     laptop.write({"requirements.txt": "rates==0.1"})
     assert laptop.output() == "0.1" and "Building" in laptop.notices

@@ -42,9 +42,10 @@ def statuses(monkeypatch):
 
 @pytest.fixture
 def private(laptop, monkeypatch):
-    """The URL of pip's extra index, with its login. The main index has an unrelated package of the same name."""
+    """The URL of pip's extra index, with its login. The main index has an older version of the package."""
     laptop.publish("rates", "2.0", index="private")
     laptop.publish("rates", "0.1")
+    laptop.mirror("rates", "company", "private")
     url = f"{laptop.url.replace('//', '//ada:sesame@')}/private"
     monkeypatch.setenv("PIP_EXTRA_INDEX_URL", url)
     return url

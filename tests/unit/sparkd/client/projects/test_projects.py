@@ -108,9 +108,9 @@ def test_uvs_settings_for_compiled_files_change_nothing_silently(laptop):
 def test_path_dependencies_bring_neither_ignored_nor_unpackaged_files(laptop):
     laptop.publish("other")
     for path in ("../rates", "libs/rates"):
-        tree(library(laptop.root / path, 7), {".gitignore": ".env", "src/rates/.env": "secret", "src/other.py": "VERSION = 'stray'"})
+        tree(library(laptop.root / path, 7), {".gitignore": ".key", "src/rates/.key": "secret", "src/other.py": "VERSION = 'stray'"})
         laptop.write({"requirements.txt": f"./{path}\nother", "main.py": "import rates, other; print(rates.VERSION, other.VERSION)"})
-        assert laptop.output() == "7 1.0" and not list(laptop.job.rglob(".env"))
+        assert laptop.output() == "7 1.0" and not list(laptop.job.rglob(".key"))
 
 
 def test_the_hash_of_a_wheel_without_a_name_is_verified(laptop):
@@ -283,6 +283,7 @@ def test_client_and_controller_select_the_same_index(laptop, monkeypatch, machin
     for index, architecture in (("company", "x86_64"), ("extra", machine)):
         laptop.publish("rates", index=index, tag=f"py3-none-manylinux_2_17_{architecture}", code=f"VERSION = {index!r}")
     monkeypatch.setenv("PIP_EXTRA_INDEX_URL", f"{laptop.url}/extra")
+    monkeypatch.setenv("UV_INDEX_STRATEGY", "unsafe-best-match")
     laptop.write({"requirements.txt": "rates"})
     assert laptop.output() == on_controller(laptop) == expected
 
