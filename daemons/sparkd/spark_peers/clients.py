@@ -18,6 +18,7 @@ from dataclasses import replace
 
 from .. import audit
 from ..core.drivers import NO_SUCH_DRIVER
+from ..core.entities import Driver
 from ..core.ownership import may_change, may_read
 from ..core.requests import RequestIndex
 from ..core.states import DriverState, MasterStatus
@@ -51,6 +52,13 @@ EXIT_S = 1.0
 CHECK_FIRST = "Check the list of drivers before you submit it again."
 UNCERTAIN = f"This master lost leadership before the store confirmed the submission. The next leader may or may not have it. {CHECK_FIRST}"
 DISCONNECTED = "The client disconnected before its request was carried out."
+
+
+def _describe_failure(driver: Driver) -> str | None:
+    """Return the `exception` field of a status response. spark-submit exits with an error only if that field is set."""
+    if not driver.state.final or driver.state is DriverState.FINISHED:
+        return None
+    return f"{driver.id} is {driver.state}: {driver.message or 'no reason was recorded'}"
 
 
 class Clients:
@@ -143,17 +151,15 @@ class Clients:
         driver = cluster.driver(driver_id)
         if driver is None or (peer is not None and peer.user is not None and not may_read(peer.user, driver.description.owner)):
             return sm.DriverStatusResponse(False)
-        return sm.DriverStatusResponse(
-            True,
-            str(driver.state),
-            driver.worker_id or None,
-            driver.worker_address or None,
-            # spark-submit fails if the response's `exception` field is set, so set the field only for a driver in state ERROR.
-            (driver.message or "unknown error") if driver.state is DriverState.ERROR else None,
-        )
+        # `deploy.Client kill` also polls the status, and must not fail because its request has succeeded.
+        has_requested_kill = peer is not None and peer.killed_driver == driver.id
+        failure = None if has_requested_kill else _describe_failure(driver)
+        return sm.DriverStatusResponse(True, str(driver.state), driver.worker_id or None, driver.worker_address or None, failure)
 
     async def kill(self, message: sm.RequestKillDriver, peer: Peer | None = None) -> sm.KillDriverResponse:
         """Kill a driver."""
+        if peer is not None:
+            peer.killed_driver = message.driver_id
         await self._until_leading(time.monotonic() + KEPT_S, peer=peer)
         if peer is not None and peer.closing:
             return sm.KillDriverResponse(self._me(), message.driver_id, False, DISCONNECTED)

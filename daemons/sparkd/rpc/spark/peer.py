@@ -71,6 +71,7 @@ class Peer:
         self.parser = Parser()
         self.cipher: Cipher | None = None  #: Set by SparkEnv after the handshake, if the connection is encrypted.
         self.user: User | None = None  #: With separate users, the user whose secret authenticated the connection.
+        self.killed_driver = ""  #: The driver in this peer's last kill request.
         self.dialled = address is not None
         self.proven = self.dialled
         self.host = self.name.rpartition(":")[0]

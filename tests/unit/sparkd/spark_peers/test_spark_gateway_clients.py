@@ -153,6 +153,16 @@ async def test_states_kills_and_history(harness: GatewayHarness) -> None:
     assert await ask("Master", sm.RequestClearCompletedDriversAndApps()) is True
 
 
+async def test_a_killed_driver_is_a_failure_except_for_the_client_that_killed_it(harness: GatewayHarness) -> None:
+    master = await harness.leading()
+    submitter = (await harness.driver(master)).masters[0]
+    killer = (await harness.driver(master)).masters[0]
+    driver_id = (await submitter.ask("Master", submission())).driver_id
+    await killer.ask("Master", sm.RequestKillDriver(driver_id))
+    assert await killer.ask("Master", sm.RequestDriverStatus(driver_id)) == sm.DriverStatusResponse(True, "KILLED")
+    assert "KILLED" in (await submitter.ask("Master", sm.RequestDriverStatus(driver_id))).exception
+
+
 async def test_submission_fails_if_it_cannot_be_stored(harness: GatewayHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     master = await harness.leading()
     ask = (await harness.driver(master)).masters[0].ask
