@@ -33,7 +33,7 @@ def run(argv: list[str]) -> int:
     what = options.add_mutually_exclusive_group()
     what.add_argument("--look", action="store_true", help="only list the worker's drivers and executors")
     what.add_argument("--move", action="store_true", help="also stop supervised drivers gracefully, so that they restart on other workers")
-    what.add_argument("--end", action="store_true", help="kill the remaining processes; drivers with --supervise or --retries move")
+    what.add_argument("--end", action="store_true", help="kill the remaining processes; drivers with --supervise or with retries move")
     what.add_argument("--undo", action="store_true", help="return a drained or decommissioned worker to service")
     options.add_argument(
         "--wait",

@@ -493,8 +493,7 @@ def _report_exit(cluster: ClusterState, driver: Driver, worker: Worker, process:
 def _continues_elsewhere(driver: Driver, process: ProcessReport) -> bool:
     """Return whether a driver gets another attempt after its worker has reported that it cannot continue running the driver."""
     description = driver.description
-    may_repeat = description.retries is not None or description.repeatable
-    return driver.is_wanted and (description.supervise or (bool(process.evicted) and may_repeat))
+    return driver.is_wanted and (description.supervise or (bool(process.evicted) and description.allows_repetition))
 
 
 def _should_move(cluster: ClusterState, driver: Driver, backoff_s: float) -> bool:

@@ -65,7 +65,7 @@ class ActiveProcess:
     @property
     def may_be_repeated(self) -> bool:
         """Whether this is a batch that the leader may start again after this worker has stopped it."""
-        return self.description is not None and (self.description.retries is not None or self.disconnect_timeout_s is not None)
+        return self.description is not None and (bool(self.description.retries) or self.disconnect_timeout_s is not None)
 
     @property
     def needs_contact(self) -> bool:

@@ -143,3 +143,16 @@ def test_a_supervised_error_is_in_the_metrics(sparkd, cluster):
 )
 def test_invalid_options_are_usage_errors(sparkd, options):
     assert re.match(r"[a-z-]+", options)[0] in sparkd(f"submit {options}", "true", code=2).err
+
+
+def test_a_drain_repeats_only_a_job_that_has_retries(sparkd, cluster, tmp_path):
+    script = f"echo $SPARKD_ATTEMPT >>{tmp_path}/$SPARK_DRIVER_ID; test $SPARKD_ATTEMPT = 2 || exec sleep 600"
+    once, twice = [driver_of(sparkd(f"submit --memory 64m --retries {retries}", script)) for retries in (0, 1)]
+    until(lambda: (tmp_path / once).exists() and (tmp_path / twice).exists(), 60, "the start of both jobs")
+    drain = f"drain --work-dir {cluster.work_dir('worker-1')}"
+    sparkd(f"{drain} --end")
+    until(lambda: "RUNNING" not in [cluster.client().driver(driver)["state"] for driver in (once, twice)], 60, "the drain")
+    sparkd(f"{drain} --undo")
+    sparkd(f"status --wait {twice}")
+    assert "drained" in sparkd(f"status --wait {once}", code=1).out
+    assert [(tmp_path / driver).read_text() for driver in (once, twice)] == ["1\n", "1\n2\n"]

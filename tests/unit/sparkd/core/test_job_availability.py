@@ -18,6 +18,14 @@ def world(request):
     return World(request.param)
 
 
+def test_a_job_with_zero_retries_fails_although_an_older_worker_requests_its_move(world):
+    job = world.job(retries=0)
+    del world.worker_of(job).running[world.driver(job).ref]
+    world.report(job, "RELAUNCHING", evicted=True)
+    world.run()
+    assert world.at(job) == ("FAILED", 1)
+
+
 def test_retries_back_off_change_the_worker_and_do_not_count_drains(world):
     job = world.job(retries=2)
     del world.worker_of(job).running[world.driver(job).ref]

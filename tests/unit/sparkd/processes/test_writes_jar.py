@@ -46,7 +46,7 @@ PATHS = {"SPARKD_DRIVER_DIR": "/work/d/1", "SPARKD_NOTICES_FILE": "/work/d/1/.sp
     ("options", "expected"),
     [
         ({}, {}),
-        ({"retries": 0}, REPEATABLE),
+        ({"retries": 0}, {}),
         ({"retries": 2}, REPEATABLE | RUNS_AGAIN),
         ({"retries": 2, "outputs": ("out",)}, REPEATABLE),
         ({"disconnect_timeout_s": 60}, REPEATABLE | RUNS_AGAIN),
