@@ -22,6 +22,13 @@ from ..util.tls import client_context
 
 TIMEOUT_S = 10.0
 CONCURRENT_REQUESTS = 50
+#: Healthchecks responds with status 200 and one of these bodies to a request that it does not count.
+UNCOUNTED = {
+    b"OK (not found)": "the monitor has no check with this URL",
+    b"OK (rate limited)": "the monitor has received too many requests for this URL",
+}
+#: Only this many bytes of a response are read.
+BODY_BYTES = 64
 
 
 def read_url(path: Path) -> str:
@@ -53,23 +60,27 @@ def send_for_schedules(urls: Mapping[str, str]) -> list[Problem]:
 
 
 def send(url: str, source: str = "the URL in the file of --heartbeat-url-file") -> list[Problem]:
-    """Send a GET request within TIMEOUT_S. Return a problem if the request fails. `source` names the URL in that problem."""
+    """Send a GET request within TIMEOUT_S. Return a problem if it fails or is not counted. `source` names the URL in that problem."""
     try:
-        in_background(lambda: _request(url)).result(TIMEOUT_S)
+        body = in_background(lambda: _request(url)).result(TIMEOUT_S)
     except (OSError, ValueError, http.client.HTTPException) as error:
         fix = f"check {source}, and that this host can reach the URL"
         return [Problem("heartbeat_failed", "", f"the heartbeat request failed: {_describe_error(error)}", fix)]
+    if body in UNCOUNTED:
+        return [Problem("heartbeat_failed", "", f"the heartbeat was not counted: {UNCOUNTED[body]}", f"check {source}")]
     return []
 
 
-def _request(url: str) -> None:
+def _request(url: str) -> bytes:
+    """Return the start of the response's body."""
     parts = urlsplit(url)
     login, _, address = parts.netloc.rpartition("@")
     # Some services reject urllib's own user agent.
     request = urllib.request.Request(parts._replace(netloc=address).geturl(), headers={"User-Agent": "sparkd"})  # noqa: S310 HTTP only
     if login:
         request.add_unredirected_header("Authorization", f"Basic {base64.b64encode(unquote_to_bytes(login)).decode()}")
-    urllib.request.urlopen(request, timeout=TIMEOUT_S, context=client_context(None)).close()  # noqa: S310 HTTP only
+    with urllib.request.urlopen(request, timeout=TIMEOUT_S, context=client_context(None)) as response:  # noqa: S310 HTTP only
+        return bytes(response.read(BODY_BYTES)).strip()
 
 
 def _describe_error(error: object) -> str:
