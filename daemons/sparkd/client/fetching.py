@@ -13,6 +13,7 @@ import tempfile
 import time
 from collections.abc import Callable, Mapping
 from pathlib import Path
+from typing import Any
 from urllib.parse import quote, urlencode
 
 from ..core.uploads import is_inside, size_text
@@ -33,10 +34,11 @@ def route(driver_id: str, **query: object) -> str:
 
 
 class _Download(io.RawIOBase):
-    """The tar archive of a path. Reading resumes after a failover or a worker restart, and raises ClientError."""
+    """The tar archive of a path, or the listing for "". Reading resumes after a failover or a worker restart, and raises ClientError."""
 
     def __init__(self, client: Client, driver_id: str, attempt: int | None, name: str, notice: Notice) -> None:
         self._client, self._id, self._attempt, self._name, self._notice = client, driver_id, attempt, name, notice
+        self._label = name or "the list of files"
         self._connection = contextlib.ExitStack()
         self._response: http.client.HTTPResponse | None = None
         self._offset, self._size, self._version = 0, -1, ""
@@ -57,14 +59,14 @@ class _Download(io.RawIOBase):
             body = json.loads(response.read(CHUNK))
             raise Refused(response.status, body, str(body.get("error")))
         if self._offset and self._version != response.getheader("ETag"):
-            raise ClientError(f"{self._name} changed on the worker during the transfer. Fetch it when the job has ended.")
+            raise ClientError(f"{self._label} changed on the worker during the transfer. Fetch it when the job has ended.")
         self._size, self._version = self._offset + int(response.getheader("Content-Length", "")), response.getheader("ETag", "")
         return response
 
     def _report(self, text: str, interval_s: float) -> None:
         if time.monotonic() - self._noticed_s > interval_s:
             self._noticed_s = time.monotonic()
-            self._notice(f"Fetching {self._name}: {text}")
+            self._notice(f"Fetching {self._label}: {text}")
 
     def read(self, size: int = CHUNK) -> bytes:
         deadline_s = time.monotonic() + self._client.patience_s
@@ -73,13 +75,14 @@ class _Download(io.RawIOBase):
                 self._response = self._response or self._open()
                 if data := self._response.read1(size):
                     self._offset += len(data)
-                    self._report(f"{100 * self._offset // self._size}% of {size_text(self._size)}", PROGRESS_S)
+                    if self._name:
+                        self._report(f"{100 * self._offset // self._size}% of {size_text(self._size)}", PROGRESS_S)
                     return data
                 why = "The connection was closed."
             except Refused as error:
                 if error.status not in (429, 502, 503):
                     raise
-                if error.status == 429:  # The user's other transfers are making progress.
+                if error.status == 429:  # The user's other transfers or the worker's cleanup are making progress.
                     deadline_s = time.monotonic() + self._client.patience_s
                 why = str(error)
             except (OSError, http.client.HTTPException, ValueError) as error:
@@ -87,7 +90,7 @@ class _Download(io.RawIOBase):
                 why = f"The connection failed: {error}."
             self.close()
             if time.monotonic() > deadline_s:
-                raise ClientError(f"The transfer of {self._name} made no progress for {self._client.patience_s:g} s (--patience). {why}")
+                raise ClientError(f"The transfer of {self._label} made no progress for {self._client.patience_s:g} s (--patience). {why}")
             self._report(f"{why} Retrying.", 2 * PROGRESS_S)
             time.sleep(RETRY_S)
         return b""
@@ -95,6 +98,12 @@ class _Download(io.RawIOBase):
     def close(self) -> None:
         self._response = None
         self._connection.close()
+
+
+def list_changes(client: Client, driver_id: str, notice: Notice, attempt: int | None = None) -> dict[str, Any]:
+    """Return the `new` and the `changed` paths of a driver, and whether there are `more`. Raises ClientError."""
+    with _Download(client, driver_id, attempt, "", notice) as listing:
+        return dict(json.loads(b"".join(iter(lambda: listing.read(CHUNK), b""))))
 
 
 def extract(archive: io.RawIOBase, target: Path, on_skipped: Notice) -> tuple[int, int]:

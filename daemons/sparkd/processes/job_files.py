@@ -21,6 +21,7 @@ import re
 import stat
 import sys
 import tarfile
+import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import IO, Any
@@ -33,6 +34,8 @@ INCOMPLETE = ".unchanged-uploads-were-deleted"
 CHUNK = 256 * 1024
 #: Maximum number of new paths, and of changed paths, in a listing.
 LISTED = 20
+#: Seconds that a request waits for the cleanup of a directory. This is less than the client's RELAY_TIMEOUT_S.
+CLEANUP_WAIT_S = 10.0
 #: Matches the worker's own names in the directory of a driver without uploads.
 _WORKERS = re.compile(r"std(out|err)(\..*)?|local|\..*")
 _PART = re.compile(r"(.+?)(/[^/=]+=[^/]*)*/(part-[^/]*|_SUCCESS)")
@@ -187,12 +190,27 @@ def _write_archive(root: Path, top: Path, skip: int, summary: dict[str, Any], ou
         out.write(_END[skip:])
 
 
+class _CleanupRunning(Exception):
+    """The cleanup of a directory did not end within CLEANUP_WAIT_S."""
+
+
+def _lock_shared(record: IO[bytes]) -> None:
+    """Take a shared lock on STAGED. Raises _CleanupRunning, OSError."""
+    deadline_s = time.monotonic() + CLEANUP_WAIT_S
+    while time.monotonic() < deadline_s:
+        with contextlib.suppress(BlockingIOError):
+            fcntl.flock(record, fcntl.LOCK_SH | fcntl.LOCK_NB)
+            return
+        time.sleep(0.05)
+    raise _CleanupRunning
+
+
 @contextlib.contextmanager
 def _without_cleanup(directory: Path) -> Iterator[None]:
-    """Wait until staged_files.py is not deleting files, and delay its start until the end of the block."""
+    """Wait until staged_files.py is not deleting files, and delay its start until the end of the block. Raises _CleanupRunning."""
     with contextlib.ExitStack() as stack:
         with contextlib.suppress(OSError):
-            fcntl.flock(stack.enter_context((directory / STAGED).open("rb")), fcntl.LOCK_SH)
+            _lock_shared(stack.enter_context((directory / STAGED).open("rb")))
         yield
 
 
@@ -207,6 +225,9 @@ def respond(out: IO[bytes], given: str, name: str = "", offset: str = "0") -> No
                 head = _summary(root, top) if name else changes(directory)
         else:
             head = {"status": 422, "error": f"{name} leads out of the job's directory."}
+    except _CleanupRunning:
+        # After this status, a client repeats its request for as long as the cleanup takes.
+        head = {"status": 429, "error": "The worker is still deleting the job's unchanged uploads."}
     except OSError as error:
         status = 404 if isinstance(error, FileNotFoundError) else 422
         head = {"status": status, "error": f"{os.path.relpath(error.filename or root, root)} in the job's directory: {error.strerror}."}

@@ -1,5 +1,6 @@
 """`sparkd submit --output` and `sparkd fetch` against real daemons with TLS."""
 
+import fcntl
 import hashlib
 import json
 import re
@@ -19,6 +20,8 @@ from sparkd.client import fetching, request
 from sparkd.client.rest import Token
 from sparkd.config.values import token_key
 from sparkd.http.security.auth import sign
+from sparkd.processes import job_files
+from sparkd.processes.disk import staged_files_sweep
 from sparkd.settings import TlsFiles
 from sparkd.up import LocalCluster, Shape
 
@@ -112,6 +115,21 @@ def test_a_directory_without_its_uploads_does_not_replace_local_files(sparkd, cl
     assert "data is incomplete" in sparkd("fetch", driver, "data", "--overwrite", code=1).err
     sparkd("fetch", driver, *sparkd("fetch", driver).out.split())
     assert set(files(tmp_path)) == {"data/input", "data/result"}
+
+
+def test_a_listing_waits_for_the_workers_cleanup(sparkd, cluster, tmp_path):
+    (tmp_path / "input").write_text("1")
+    driver = driver_of(sparkd(*job("touch result")))
+    work = cluster.work_dir("worker-1")
+    until((work / ".sparkd/run" / driver / "d1" / staged_files_sweep.DONE).exists)
+    command = [sys.executable, "-m", "sparkd.cli", "fetch", driver, "--patience", "2s"]
+    with (work / driver / "1" / job_files.STAGED).open() as record:
+        fcntl.flock(record, fcntl.LOCK_EX)  # The cleanup of a large project holds this lock.
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as listing:
+            message = listing.stderr.readline()
+            fcntl.flock(record, fcntl.LOCK_UN)
+            assert (listing.communicate(timeout=60)[0], listing.returncode) == ("result\n", 0)
+    assert "still deleting" in message
 
 
 def test_output_runs_spark_in_the_driver_and_works_with_wait(sparkd, tmp_path):
