@@ -44,6 +44,7 @@ def test_secure_bundle(tmp_path: Path) -> None:
     assert SPARK_SECRET.encode() in first["spark-defaults.conf"]
     claims = json.loads(base64.urlsafe_b64decode(first["token"].split(b".")[1] + b"=="))
     assert (claims["sub"], claims["role"]) == ("ada", "operator")
+    assert b" --allow-user=ada \\\n" in first["sparkd-proxy.service"]
     assert names.is_valid_for(pem.installed_certificates(first["driver.pem"].decode())[0], names.to_name("laptop.example.com"))
     assert ["driver.pem" in warnings_after(days, bundle) for days in (699, 701, 731)] == [False, True, True]
 
@@ -120,9 +121,10 @@ def test_a_bundle_connects_through_public_addresses_or_tunnels(tmp_path: Path) -
     code, output = play(tmp_path, client_route="public", client_addresses={"down": "203.0.113.1", "m": "gateway.example:443"})
     assert code == 0 and "does not encrypt" in output, output
     assert environment(tmp_path / "bundle")["SPARKD_CONNECT_TO"] == "down:6066=203.0.113.1:6066,m:6066=gateway.example:443"
-    assert play(tmp_path, client_route="tunnel")[0] == 0
+    assert play(tmp_path, client_route="tunnel", client_proxy_users="airflow,50000")[0] == 0
     files, routes = contents(tmp_path / "bundle"), b"SPARKD_CONNECT_TO=down:6066=127.0.0.1:16066,m:6066=127.0.0.1:16068"
     assert routes in files["env.sh"] and routes in files["sparkd-proxy.service"]
+    assert b" --allow-user=airflow --allow-user=50000 \\\n" in files["sparkd-proxy.service"]
     assert b"-L 127.0.0.1:16068:m:6066 -L 127.0.0.1:16069:m:8080 m\n" in files["README.md"]
 
 

@@ -1,8 +1,8 @@
 """`sparkd proxy`: a loopback HTTP proxy that forwards requests to the leader and adds the bearer token.
 
 spark-submit cannot send a token and uses one REST address at a time, so users point it at this proxy:
-`spark-submit --master spark://127.0.0.1:6066 --deploy-mode cluster --conf spark.master.rest.enabled=true ...`. Any client that can
-connect to the proxy is authenticated with the token, so the proxy listens on loopback only.
+`spark-submit --master spark://127.0.0.1:6066 --deploy-mode cluster --conf spark.master.rest.enabled=true ...`. Each request is
+authenticated with the token, so the proxy listens on loopback only, and serves only its own account and the allowed accounts.
 
 A request is retried on another master only if it cannot take effect twice. A GET and a request to kill one driver are always
 retried. Any other POST is retried only if the connection failed or the master responded that it is not the leader.
@@ -14,9 +14,10 @@ import asyncio
 import http.client
 import json
 import logging
+import os
 import ssl
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from ipaddress import ip_address
 from urllib.parse import urlsplit
@@ -28,7 +29,7 @@ from aiohttp.connector import Connection
 from .. import __version__
 from ..config.loader import is_loopback
 from ..util.http_headers import HOP, hide_server_versions
-from . import expiry
+from . import expiry, local_peers
 from .connections import TLS_REQUIRED, requires_tls, tls_advice
 from .rest import Address, Token, named_leader
 
@@ -105,7 +106,10 @@ class _ExpiryCheckingResponse(aiohttp.ClientResponse):
 
 
 class Proxy:
-    """Forwards requests to the leader among the REST addresses in `masters`, and adds `token` to each request."""
+    """Forwards requests to the leader among the REST addresses in `masters`, and adds `token` to each request.
+
+    `allowed_uids` are the accounts that the proxy serves in addition to its own. With None, it serves all accounts.
+    """
 
     def __init__(
         self,
@@ -114,7 +118,9 @@ class Proxy:
         patience_s: float = PATIENCE_S,
         tls: ssl.SSLContext | None = None,
         routes: Mapping[Address, Address] | None = None,
+        allowed_uids: Collection[int] | None = (),
     ) -> None:
+        self.allowed_uids = None if allowed_uids is None else {os.geteuid(), *allowed_uids}
         self.routes = dict(routes or {})
         self.tls = tls
         self.masters = tuple(masters)
@@ -150,6 +156,8 @@ class Proxy:
 
     async def _handle(self, request: web.Request) -> web.Response:
         rejection = _reject_web_page(request)
+        if rejection is None:
+            rejection = await self._reject_other_account(request)
         if rejection is not None:
             return rejection
         try:
@@ -157,6 +165,25 @@ class Proxy:
         except web.HTTPRequestEntityTooLarge:
             return _error(413, f"Request body exceeds maximum size of {BODY_LIMIT} bytes.")
         return await self._send_to_leader(request, body)
+
+    async def _reject_other_account(self, request: web.Request) -> web.Response | None:
+        """Return an error unless the request comes from an allowed account."""
+        if self.allowed_uids is None:
+            return None
+        connection = request.get_extra_info("socket")
+        uid = await asyncio.to_thread(local_peers.peer_uid, connection) if connection else None
+        if uid in self.allowed_uids:
+            return None
+        if uid is None:
+            text = (
+                f"The proxy cannot identify the account of the client at {request.remote}, which has closed its connection or is outside "
+                "the proxy's network namespace. To serve unidentified clients, start the proxy with --allow-all-users."
+            )
+        else:
+            name = await asyncio.to_thread(local_peers.account_name, uid)
+            text = f"The proxy does not serve the account {name} (uid {uid}). To allow it, start the proxy with --allow-user {name}."
+        log.warning("event=rejected why=%r", text)
+        return _error(403, text)
 
     async def _send_to_leader(self, request: web.Request, body: bytes) -> web.Response:
         """Try the masters in rounds, until there is a response for the client or the timeout expires."""

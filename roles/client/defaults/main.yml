@@ -9,4 +9,5 @@ client_route: direct # Whether sparkd commands reach the masters by their names 
 client_addresses: {} # For the route public, each master's HOST or HOST:PORT by inventory name. The default is the master's ansible_host.
 client_tunnel_port: 16066 # For the route tunnel, the first local port. Each master uses two ports.
 client_host_names: [] # Names and IP addresses of the client's machine, for the certificate of its drivers' web UIs (secure clusters only).
+client_proxy_users: [] # Accounts on the client's machine that the bundle's REST proxy serves, as names or uids. The default is client_name.
 client_spark_defaults: {} # Additional properties for the bundle's spark-defaults.conf. They override the cluster's defaults.

@@ -37,6 +37,11 @@ argument_specs:
         type: list
         elements: str
         default: []
+      client_proxy_users:
+        description: Accounts on the client's machine that the bundle's REST proxy serves, as names or uids. The default is client_name.
+        type: list
+        elements: str
+        default: []
       client_spark_defaults:
         description: >-
           Additional properties for the bundle's spark-defaults.conf. They override the cluster's defaults.

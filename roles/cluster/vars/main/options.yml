@@ -18,6 +18,7 @@ cluster_option:
   certificates_validity_days: "{{ certificates_validity_days | spark_ha.standalone.typed('int', 'certificates_validity_days') }}"
   client_addresses: "{{ client_addresses | spark_ha.standalone.typed('dict', 'client_addresses') }}"
   client_host_names: "{{ client_host_names | spark_ha.standalone.typed('list', 'client_host_names') }}"
+  client_proxy_users: "{{ client_proxy_users | spark_ha.standalone.typed('list', 'client_proxy_users') }}"
   client_spark_defaults: "{{ client_spark_defaults | spark_ha.standalone.typed('dict', 'client_spark_defaults') }}"
   client_tunnel_port: "{{ client_tunnel_port | spark_ha.standalone.typed('int', 'client_tunnel_port') }}"
   cluster_repeat_checks: "{{ cluster_repeat_checks | spark_ha.standalone.typed('bool', 'cluster_repeat_checks') }}"
