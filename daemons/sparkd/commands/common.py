@@ -79,10 +79,10 @@ class ConnectionOptions(NamedTuple):
     masters: str
     token_file: str
     ca_file: str
-    patience: float
+    patience: float | None
 
 
-def add_client(options: argparse.ArgumentParser, json_output: bool = True) -> None:
+def add_client(options: argparse.ArgumentParser, json_output: bool = True, waits_for_driver: bool = False) -> None:
     """Add the options shared by all commands that connect to the leader."""
     group = options.add_argument_group("connection options")
     group.add_argument(
@@ -96,18 +96,22 @@ def add_client(options: argparse.ArgumentParser, json_output: bool = True) -> No
         "--token-file", default="", metavar="FILE", help="file with a bearer token or a JWS signing key (default: SPARKD_TOKEN_FILE)"
     )
     group.add_argument("--ca-file", default="", metavar="FILE", help=CA_FILE_HELP)
-    add_patience(group, "how long to wait for a leader", 60.0)
+    about = "how long to wait for a leader, or forever (default: 60s"
+    about += ", but forever while the command waits for a job)" if waits_for_driver else ")"
+    group.add_argument("--patience", type=_parse_patience, metavar="TIME", help=about)
     if json_output:
         options.add_argument("--json", action="store_true", help="print the output as JSON")
 
 
 def add_patience(options: argparse._ActionsContainer, about: str, default_s: float) -> None:
-    """Add --patience, whose value is a duration in seconds, or infinity for "forever"."""
+    """Add --patience with a fixed default."""
+    about += f", or forever (default: {default_s:g}s)"
+    options.add_argument("--patience", type=_parse_patience, default=default_s, metavar="TIME", help=about)
 
-    def parse(text: str) -> float:
-        return float("inf") if text == "forever" else seconds(text)
 
-    options.add_argument("--patience", type=parse, default=default_s, metavar="TIME", help=f"{about}, or forever (default: {default_s:g}s)")
+def _parse_patience(text: str) -> float:
+    """Parse a duration into seconds, or "forever" into infinity."""
+    return float("inf") if text == "forever" else seconds(text)
 
 
 def seconds(text: str) -> float:

@@ -27,6 +27,8 @@ KILL_WAIT_S = 30.0
 REPEAT_S = 1.0
 #: The exit code after --timeout, as in timeout(1).
 TIMED_OUT = 124
+#: The exit code if the job has succeeded, but a part of its stdout is missing. A caller must not repeat such a job.
+INCOMPLETE_STDOUT = 122
 
 
 class _Abandoned(BaseException):
@@ -65,6 +67,7 @@ def wait(client: Client, driver_id: str) -> dict[str, Any]:
     def terminate(_number: int, _frame: Any) -> None:
         raise _Abandoned
 
+    client.outlast_outages()
     try:
         with handling(terminate, *([] if signal.getsignal(signal.SIGTERM) == signal.SIG_IGN else [signal.SIGTERM])):
             return wait_until_ended(client, driver_id, lambda state: report(f"{driver_id} {state}"))
@@ -80,7 +83,10 @@ def exit_code(row: Mapping[str, Any]) -> int:
     """Return the exit code for a terminated driver. It is 0 only for a FINISHED driver, even if a killed program exited with 0."""
     if row.get("timed_out"):
         return TIMED_OUT
-    return 0 if row["state"] == "FINISHED" else int(row.get("exit_code") or FAILED)
+    if row["state"] == "FINISHED":
+        return 0
+    code = int(row.get("exit_code") or FAILED)
+    return FAILED if code == INCOMPLETE_STDOUT else code  # That code must always mean that the job has succeeded.
 
 
 class _Cancellation:
@@ -114,6 +120,7 @@ class _Cancellation:
 
     def watch(self, driver_id: str) -> None:
         """Kill the driver as soon as a signal has arrived, which may have happened during the submission."""
+        self._client.outlast_outages()
         threading.Thread(target=self._kill, args=(driver_id,), daemon=True).start()
 
     def expired(self) -> bool:
@@ -178,11 +185,13 @@ def follow_driver(
     cancellation = _Cancellation(new_client(), line, grace_s)
     driver_id = ""
     row = None
+    is_stdout_complete = True
     try:
         with handling(cancellation.on_signal, signal.SIGINT, signal.SIGTERM), contextlib.suppress(_Abandoned), line.active():
             driver_id = start(client, lambda: bool(cancellation.number))
+            client.outlast_outages()
             cancellation.watch(driver_id)
-            row = _stream(client, driver_id, cancellation, line, show_progress)
+            row, is_stdout_complete = _stream(client, driver_id, cancellation, line, show_progress)
     except Cancelled:
         report("sparkd submit: The submission was cancelled, and no driver was created.")
         return cancellation.exit_code
@@ -201,6 +210,9 @@ def follow_driver(
         return cancellation.exit_code
     if on_end:
         on_end(client, row)
+    if row["state"] == "FINISHED" and not is_stdout_complete:
+        report(f"{driver_id} has succeeded, but a part of its stdout is missing, so the exit code is {INCOMPLETE_STDOUT}.")
+        return INCOMPLETE_STDOUT
     return exit_code(row)
 
 
@@ -222,8 +234,13 @@ def _report_abandoned(driver_id: str, request_id: str, kill_accepted: bool) -> N
         _left_running(driver_id)
 
 
-def _stream(client: Client, driver_id: str, cancellation: _Cancellation, line: StatusLine, show_progress: bool) -> dict[str, Any]:
-    """Copy a driver's output and return its final status. Raises _Abandoned if a killed driver does not terminate in time."""
+def _stream(
+    client: Client, driver_id: str, cancellation: _Cancellation, line: StatusLine, show_progress: bool
+) -> tuple[dict[str, Any], bool]:
+    """Copy a driver's output. Return its final status, and whether its stdout is complete.
+
+    Raises _Abandoned if a killed driver does not terminate in time.
+    """
     progress = Progress(client, driver_id, report)
     display = ProgressDisplay(client, driver_id, line) if show_progress else None
 
@@ -260,4 +277,4 @@ def _stream(client: Client, driver_id: str, cancellation: _Cancellation, line: S
         report(closing_line(row))
     progress.show_diagnosis(row)
     progress.show_causes(row)
-    return row
+    return row, not reader.problem and "stdout" not in reader.streams_with_gaps

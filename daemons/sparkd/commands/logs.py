@@ -34,7 +34,7 @@ def run(argv: list[str]) -> int:
         only.add_argument(f"--{name}", dest="stream", action="store_const", const=name, help=f"print only {name}")
     options.add_argument("--tail", type=count(0), metavar="N", help="start with the last N lines of each stream (default: all lines)")
     options.add_argument("--attempt", type=count(1), metavar="N", help="attempt number of a relaunched driver (default: the last)")
-    add_client(options, json_output=False)
+    add_client(options, json_output=False, waits_for_driver=True)
     args = options.parse_args(argv)
     from ..client import logs
 
@@ -52,7 +52,11 @@ def run(argv: list[str]) -> int:
     first = reader.pin()
     if first.unavailable and not args.follow:
         raise Failure(plain(first.message))
-    reader.follow() if args.follow else reader.copy()
+    if args.follow:
+        reader.client.outlast_outages()
+        reader.follow()
+    else:
+        reader.copy()
     if reader.problem:
         raise Failure(plain(reader.problem))
     return 0

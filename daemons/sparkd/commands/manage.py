@@ -188,13 +188,14 @@ def status(argv: list[str]) -> int:
         "--wait", action="store_true", help="wait for the driver to terminate; exit with code 0 if it is FINISHED, or else 1"
     )
     options.add_argument("--no-progress", action="store_true", help="omit the job's progress and link")
-    add_client(options)
+    add_client(options, waits_for_driver=True)
     args = options.parse_args(argv)
     client = create_client(args)
     row = _driver(client, args.id)
     if args.wait:
         from ..client.rest import wait_until_ended
 
+        client.outlast_outages()
         row = wait_until_ended(client, args.id, lambda state: print_stderr(f"{args.id} {state}"))
     if args.json:
         print_json(row)

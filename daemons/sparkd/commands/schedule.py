@@ -32,7 +32,7 @@ def run(argv: list[str]) -> int:
     options.add_argument("--for", dest="time", metavar="TIME", help=about)
     about = "run: print the driver's output and exit with its exit code; SIGINT or SIGTERM kills the driver"
     options.add_argument("--follow", action="store_true", help=about)
-    add_client(options)
+    add_client(options, waits_for_driver=True)
     if argv[:1] == ["list"]:
         raise UsageError("to list the schedules, run `sparkd list schedules`")
     args = options.parse_args(argv)

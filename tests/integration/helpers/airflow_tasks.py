@@ -60,6 +60,8 @@ def read(_):
 
 assert context.parallelize([0], 1).map(read).collect() == [("module", "file", "archive")]
 context.stop()
+if "SPARK_DRIVER_ID" in os.environ:  # With small log files, rotation deletes a part of this output before the task has read it.
+    sys.stdout.write(("x" * 9999 + "\\n") * 1000)
 """
 
 
@@ -129,21 +131,8 @@ def make_operator(setup: str, name: str, arguments: list[str], url: str, address
     if setup == "follow":
         options = [f"--{key.replace('_', '-')}={value}" for key, value in files.items()]
         options += [f"--conf={key}={value}" for key, value in CONF.items()]
-        command = [
-            "exec",
-            "sparkd",
-            "submit",
-            "--follow",
-            "--patience=forever",
-            "--name",
-            name,
-            "--py",
-            f"{url}/job.py",
-            *options,
-            "--",
-            *arguments,
-        ]
-        return BashOperator(task_id=name, bash_command=shlex.join(command))
+        command = ["sparkd", "submit", "--follow", "--name", name, "--py", f"{url}/job.py", *options, "--", *arguments]
+        return BashOperator(task_id=name, bash_command=f"{shlex.join(command)} || test $? = 122")
     operator = partial(SparkSubmitOperator, task_id=name, name=name, application_args=arguments, conn_id=f"spark_{setup}")
     if setup == "jar":
         return operator(application=f"{url}/job.jar", java_class="AirflowJob", conf={**CONF, "spark.master.rest.enabled": "true"})

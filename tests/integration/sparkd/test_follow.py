@@ -78,6 +78,21 @@ def test_output_is_complete_through_rotation_a_leader_kill_and_a_worker_kill(clu
     assert out.read_text() == lines[deleted:] + "no newline"
 
 
+@pytest.mark.parametrize(
+    ("script", "code"), [("seq 200000", 122), ("seq 200000 >&2", 0), ("seq 200000; exit 7", 7), ("seq 200000; exit 122", 1)]
+)
+def test_only_a_successful_job_with_a_gap_in_stdout_gives_122(cluster: LocalCluster, tmp_path: Path, script: str, code: int) -> None:
+    program = f"until test -e {tmp_path}/go; do sleep 0.1; done; {script}"
+    with sparkd(cluster, tmp_path, "submit", "--follow", "--", "sh", "-c", program) as process:
+        driver_id = running_driver(tmp_path)
+        process.send_signal(signal.SIGSTOP)
+        (tmp_path / "go").touch()
+        cluster.wait_driver(driver_id, "FINISHED", "FAILED", timeout_s=60)
+        process.send_signal(signal.SIGCONT)
+        assert process.wait(60) == code
+    assert "Log rotation deleted" in (tmp_path / "err").read_text()
+
+
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_signal_kills_the_followed_driver(cluster: LocalCluster, tmp_path: Path, number: signal.Signals) -> None:
     program = "trap 'echo cleaned up; exit 0' TERM; echo ready; sleep 600 & wait"

@@ -111,7 +111,7 @@ def create_parser() -> common.Parser:
     _add_runtime_options(parser)
     _add_result_options(parser)
     _add_job_options(parser)
-    common.add_client(parser)
+    common.add_client(parser, waits_for_driver=True)
     return parser
 
 
@@ -193,7 +193,7 @@ def _add_job_options(parser: argparse.ArgumentParser) -> None:
     add("--schedule", metavar="CRON", help=about)
     add("--time-zone", metavar="ZONE", help="time zone of --schedule, such as Europe/Berlin (default: UTC)")
     add("--supervise", action="store_true", help="restart the driver if it fails or its worker is lost; attempts can overlap (see below)")
-    about = "retry a failed driver up to N times; attempts never overlap. Even with 0, a drain or a worker's shutdown runs the job again"
+    about = "retry a failed driver up to N times; attempts never overlap. Unless N is 0, a drain or a worker's shutdown also repeats it"
     add("--retries", type=count(0, job_options.MAX_RETRIES), metavar="N", help=about)
     about = "fail if another driver with this name may still be running. All users share the names, except with separate users"
     add("--exclusive", metavar="NAME", help=about)

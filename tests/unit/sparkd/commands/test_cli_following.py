@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import os
+import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -17,7 +18,7 @@ from http_fakes import WORKER, report
 from polling import DEADLINE_S, until
 
 from sparkd import cli
-from sparkd.client import logs
+from sparkd.client import logs, rest
 from sparkd.client.rest import Client, ClientError, connect
 from sparkd.commands.progress import Progress
 from sparkd.core.events import RegisterApplication, SubmitDriver, Tick, WorkerDisconnected, WorkerRegistered
@@ -97,6 +98,59 @@ def test_unlimited_patience_reports_the_wait_and_continues_with_the_next_leader(
     harness.masters.lead(None)
     assert Client(harness.masters.addresses, patience_s=math.inf, notice=lambda _: harness.masters.lead(0)).drivers() == []
     assert cli.run(["list", "--patience", "forever"]) == 0
+
+
+@pytest.mark.parametrize("option", ["--follow", "--wait"])
+@pytest.mark.parametrize(("patience", "code"), [((), 0), (("--patience", "1s"), 1)])
+def test_only_an_explicit_timeout_ends_the_wait_for_an_accepted_driver(
+    harness: Harness, monkeypatch: pytest.MonkeyPatch, option: str, patience: tuple[str, ...], code: int
+) -> None:
+    master, notices = harness.masters[0], []
+    monkeypatch.setattr(rest, "PATIENCE_S", 1.0)
+    monkeypatch.setattr(rest, "NOTICE_INTERVAL_S", 0.5)
+    monkeypatch.setattr(rest, "_print_notice", notices.append)
+    accepted = threading.Event()
+    outlast_outages = Client.outlast_outages
+    monkeypatch.setattr(Client, "outlast_outages", lambda client: (outlast_outages(client), accepted.set()))
+    with ThreadPoolExecutor() as pool:
+        command = pool.submit(cli.run, ["submit", option, *patience, "--memory", "512m", "--", "true"])
+        assert accepted.wait(DEADLINE_S)
+        harness.masters.lead(None)
+        master.handle(Tick())
+        until(lambda: command.done() or sum("without a time limit" in notice for notice in notices) > 2)
+        (driver_id,) = master.core.drivers
+        harness.write(f"{driver_id}/1")
+        harness.masters.lead(0)
+        master.handle(report(driver_id, "FINISHED", 1, exit_code=0))
+        assert command.result(DEADLINE_S) == code
+
+
+def test_a_submission_does_not_wait_forever(harness: Harness, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(rest, "PATIENCE_S", 0.2)
+    harness.masters.lead(None)
+    assert cli.run(["submit", "--follow", "--", "true"]) == 1
+
+
+def driver_with_stdout(harness: Harness, stdout: str) -> str:
+    driver_id = harness.masters[0].handle(SubmitDriver(0, COMMAND)).id
+    harness.write(f"{driver_id}/1", stdout)
+    return driver_id
+
+
+@pytest.mark.parametrize(("before", "after"), [("", ""), ("first\n", "\nlast\n")])
+def test_tail_prints_only_the_end_of_a_huge_line(harness: Harness, capsys: Captured, before: str, after: str) -> None:
+    driver_id = driver_with_stdout(harness, before + "x" * (3 << 20) + after)
+    assert cli.run(["logs", "--tail", "10", driver_id]) == 0
+    out, err = capsys.readouterr()
+    assert (out.count("x"), out.replace("x", "")) == (1 << 20, after)
+    assert "omit --tail" in err
+
+
+def test_tail_does_not_limit_the_sum_of_its_lines(harness: Harness, capsys: Captured) -> None:
+    line = "x" * 700_000 + "\n"
+    assert cli.run(["logs", "--tail", "3", driver_with_stdout(harness, line * 4)]) == 0
+    out, err = capsys.readouterr()
+    assert (len(out), err) == (3 * len(line), "")
 
 
 def test_the_advice_does_not_doubt_the_address_of_a_standby(harness: Harness, capsys: Captured) -> None:
