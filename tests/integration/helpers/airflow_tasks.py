@@ -71,13 +71,15 @@ def airflow_python() -> Path:
     directory = cache / f"airflow-{AIRFLOW}-provider-{PROVIDER}"
     directory.mkdir(parents=True, exist_ok=True)
     python = directory / "bin" / "python"
+    marker = directory / "installed"
+    # This script imports sparkd's client, which needs webencodings to read a token file.
+    packages = [f"apache-airflow=={AIRFLOW}", f"apache-airflow-providers-apache-spark=={PROVIDER}", "webencodings"]
     with (directory / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (directory / "installed").exists():
+        if not marker.exists() or marker.read_text().split() != packages:
             subprocess.run([sys.executable, "-m", "venv", directory], check=True)
-            packages = (f"apache-airflow=={AIRFLOW}", f"apache-airflow-providers-apache-spark=={PROVIDER}")
             subprocess.run([python, "-m", "pip", "install", "--quiet", "--no-compile", *packages], check=True)
-            (directory / "installed").touch()
+            marker.write_text(" ".join(packages))
     return python
 
 

@@ -72,6 +72,7 @@ def test_the_bash_recipe_needs_no_retry_after_an_outage_of_all_masters_and_a_gap
     with log.open("w") as output, subprocess.Popen(command, env=environ, cwd=tmp_path, stdout=output, stderr=output) as tasks:
         try:
             until(lambda: (tmp_path / "started").exists() or tasks.poll() is not None, 2 * airflow_tasks.TIMEOUT_S)
+            assert tasks.poll() is None, log.read_text()[-20_000:]
             for master in cluster.ports.masters:
                 cluster.kill(master.name, restart=False)
             time.sleep(OUTAGE_S)
