@@ -70,7 +70,7 @@ def _parse(argv: list[str]) -> argparse.Namespace:
     options.add_argument("--request", metavar="ID", help="cancel: only the runs of this request, which `show` lists (default: all)")
     about = "resume: after a leader's clock was ahead, let the occurrences that this leader has handled run again"
     options.add_argument("--rewind", action="store_true", help=about)
-    add_client(options)
+    add_client(options, waits_for_driver=True)
     if argv[:1] == ["list"]:
         raise UsageError("to list the schedules, run `sparkd list schedules`")
     end = argv.index("--") if "--" in argv else len(argv)

@@ -50,6 +50,7 @@ def _request(client: Client, args: argparse.Namespace, request_id: str) -> Row:
         if _selects_several(args) or args.arguments or args.wait:
             raise
         accepted = send()  # A leader of 0.7.0 has no queue, but can start a single run.
+    client.outlast_outages()
     if accepted["id"] and not _selects_several(args):
         report(f"sparkd schedule: Started {args.name} for {accepted['scheduled_time']}.")
     elif accepted["count"]:

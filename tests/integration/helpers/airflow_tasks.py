@@ -60,6 +60,8 @@ def read(_):
 
 assert context.parallelize([0], 1).map(read).collect() == [("module", "file", "archive")]
 context.stop()
+if "SPARK_DRIVER_ID" in os.environ:  # With small log files, rotation deletes a part of this output before the task has read it.
+    sys.stdout.write(("x" * 9999 + "\\n") * 1000)
 """
 
 
@@ -69,13 +71,15 @@ def airflow_python() -> Path:
     directory = cache / f"airflow-{AIRFLOW}-provider-{PROVIDER}"
     directory.mkdir(parents=True, exist_ok=True)
     python = directory / "bin" / "python"
+    marker = directory / "installed"
+    # This script imports sparkd's client, which needs webencodings to read a token file.
+    packages = [f"apache-airflow=={AIRFLOW}", f"apache-airflow-providers-apache-spark=={PROVIDER}", "webencodings"]
     with (directory / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (directory / "installed").exists():
+        if not marker.exists() or marker.read_text().split() != packages:
             subprocess.run([sys.executable, "-m", "venv", directory], check=True)
-            packages = (f"apache-airflow=={AIRFLOW}", f"apache-airflow-providers-apache-spark=={PROVIDER}")
             subprocess.run([python, "-m", "pip", "install", "--quiet", "--no-compile", *packages], check=True)
-            (directory / "installed").touch()
+            marker.write_text(" ".join(packages))
     return python
 
 
@@ -129,21 +133,8 @@ def make_operator(setup: str, name: str, arguments: list[str], url: str, address
     if setup == "follow":
         options = [f"--{key.replace('_', '-')}={value}" for key, value in files.items()]
         options += [f"--conf={key}={value}" for key, value in CONF.items()]
-        command = [
-            "exec",
-            "sparkd",
-            "submit",
-            "--follow",
-            "--patience=forever",
-            "--name",
-            name,
-            "--py",
-            f"{url}/job.py",
-            *options,
-            "--",
-            *arguments,
-        ]
-        return BashOperator(task_id=name, bash_command=shlex.join(command))
+        command = ["sparkd", "submit", "--follow", "--name", name, "--py", f"{url}/job.py", *options, "--", *arguments]
+        return BashOperator(task_id=name, bash_command=f"{shlex.join(command)} || test $? = 122")
     operator = partial(SparkSubmitOperator, task_id=name, name=name, application_args=arguments, conn_id=f"spark_{setup}")
     if setup == "jar":
         return operator(application=f"{url}/job.jar", java_class="AirflowJob", conf={**CONF, "spark.master.rest.enabled": "true"})
