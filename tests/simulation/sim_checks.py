@@ -330,7 +330,7 @@ class Checks:
             supervised = record["description"].get("supervise", False)
             retries = record["description"].get("retries")
             may_repeat = self.requests[record["description"]["name"]].has_disconnect_timeout
-            if not supervised and retries is None and not may_repeat and total[driver_id] > 1:
+            if not supervised and not retries and not may_repeat and total[driver_id] > 1:
                 fail(f"{driver_id} is not supervised and was started {total[driver_id]} times")
             runs = [one for host in self.sim.hosts for one in host.runs.values() if one.ref.owner == driver_id]
             if retries is not None and sum(bool(one.exit.code) and not one.exit.killed for one in runs) > retries + 1:
