@@ -20,7 +20,8 @@ _TRAILING_SPACES = re.compile(r"(?<!\\) +$")
 #: These patterns are valid in git's syntax, but do not match what their author means. Each has its remedy.
 _TYPOS = (
     (re.compile(r"\s#"), "Put the comment on a line of its own."),
-    (re.compile(r"\\[\w.]|\w\\\*|(?<!\\)\\$"), "Separate directories with / instead of a backslash."),
+    # A backslash before a dot is a valid escape in \.idea and *\.log, which some tools write.
+    (re.compile(r"\\\w|(\w|\*\*)\\[.*]|(?<!\\)\\$"), "Separate directories with / instead of a backslash."),
     (re.compile(r"^!?\.\.?/"), "Write the path without ./ or ../, such as /data for the directory beside this file."),
     (re.compile(r"^!?\s+\S"), "Remove the space before the name."),
     (re.compile(r"""^!?(["']).*\1$"""), "Remove the quotes."),

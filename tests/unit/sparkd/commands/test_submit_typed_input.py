@@ -72,7 +72,15 @@ def test_the_environment_is_not_read_again_for_each_line(laptop, monkeypatch):
     assert counts[0] == counts[1]
 
 
-@pytest.mark.parametrize("line", ["./key.pem", "key.pem  # secret", "data\\raw\\", "data\\*.csv", '"key.pem"', "  key.pem"])
+@pytest.mark.parametrize("name", [".gitignore", ".sparkdignore"])
+def test_an_ignore_pattern_can_escape_a_dot(laptop, name):
+    laptop.write({name: "\\.secret\n*\\.pem\n", ".secret": "", "key.pem": ""})
+    laptop.send()
+    assert "no effect" not in laptop.notices
+    assert not (laptop.job / ".secret").exists() and not (laptop.job / "key.pem").exists()
+
+
+@pytest.mark.parametrize("line", ["./key.pem", "key.pem  # secret", "data\\raw\\", "data\\*.csv", "conf\\.key", '"key.pem"', "  key.pem"])
 def test_an_ignore_pattern_without_effect_is_reported_with_its_line(laptop, line):
     valid = "\\#name\nname\\ \n\\!name\na \\#1\n  # a comment\n"
     laptop.write({".gitignore": f"{valid}{line}\n"})
