@@ -31,8 +31,8 @@ _REFERENCE = re.compile(
     """,
     re.VERBOSE,
 )
-#: Matches a $NAME that starts a word and is written like a variable.
-_LIKELY_VARIABLE = re.compile(r"(?<!\w)\$[A-Z][A-Z0-9_]+\b")
+#: Matches a $NAME that is written like a variable, and does not follow a letter or a digit.
+_LIKELY_VARIABLE = re.compile(r"(?<![^\W_])\$[A-Z][A-Z0-9_]+\b")
 _LITERAL_HINT = "If the $ is a part of the value, put the value in single quotes"
 
 

@@ -30,6 +30,7 @@ ENV_FILE = ("--working-dir", ".", "--env-file", "app.env", "--py", "main.py")
         ("B=${EMPTY:-${BUCKET}}", "the variable BUCKET is not set"),
         ("B=pa${hush}word", "a variable in the value is not set"),
         ("B=$BUCKET/hush", "a variable in the value is not set"),
+        ("B=hush_$BUCKET", "a variable in the value is not set"),
         ("B=${A/hush/x}", "only $NAME"),
         ("B=${hush", "only $NAME"),
         ("B=$(cat hush)", "only $NAME"),
