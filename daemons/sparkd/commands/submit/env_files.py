@@ -118,6 +118,10 @@ def _read(path: str) -> dict[str, str]:
         try:
             name, value = _parse_line(line, variables)
         except _LineError as error:
+            if line.key in HOST_VARIABLES:  # The job does not get this variable, so only a later reference to it is an error.
+                values[line.key] = ""
+                variables.pop(line.key, None)
+                continue
             number = line.original.line + line.original.string.removesuffix(line.original.string.lstrip()).count("\n")
             raise UsageError(f"--env-file {path}, line {number}: {error}") from None
         values[name] = value

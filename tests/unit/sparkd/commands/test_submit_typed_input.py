@@ -59,6 +59,17 @@ def test_an_env_file_is_expanded_as_in_a_shell(laptop):
     assert laptop.described["environment"]["B"] == expected == "x,,x,,1,,1/1,"
 
 
+def test_a_skipped_variable_needs_no_valid_value(laptop, monkeypatch):
+    monkeypatch.setenv("JAVA_HOME", "/shell")
+    lines = "export JAVA_HOME=$(/usr/libexec/java_home)\nexport PATH=$NO_SUCH_HOME/bin:$PATH\nA=1\n"
+    laptop.write({"app.env": lines})
+    laptop.send(*ENV_FILE)
+    assert laptop.described["environment"]["A"] == "1" and "Skipping PATH, JAVA_HOME" in laptop.notices
+    laptop.write({"app.env": lines + "B=${JAVA_HOME}/lib\n"})
+    with pytest.raises(UsageError, match="line 4: the variable JAVA_HOME is not set"):
+        laptop.send(*ENV_FILE)
+
+
 def test_the_environment_is_not_read_again_for_each_line(laptop, monkeypatch):
     reads = []
     read = type(os.environ).__getitem__
