@@ -90,7 +90,7 @@ def _rank(name: str) -> tuple[bool, bool, bool, int]:
 
 
 def _may_have_variables(name: str) -> bool:
-    return "env" in Path(name).name.split(".")[1:]
+    return any(suffix.startswith("env") for suffix in Path(name).name.split(".")[1:])
 
 
 def _printable(name: str) -> str:

@@ -3,20 +3,23 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
 from ...shared import text_files
 
+#: Matches .env, its variants such as .env.local and .env-prod, an editor's backup .env~, and direnv's .envrc.
+_ENV_FILE = re.compile(r"\.env(rc)?([._~-].*)?")
 #: A file such as .env.example shows the names of the variables, and has no secrets.
-_TEMPLATE_SUFFIXES = (".example", ".sample", ".template", ".dist")
+_TEMPLATE = re.compile(r".*[._-](example|sample|template|dist)")
 
 
 def is_env_file(path: Path) -> bool:
     """Return whether a file is named like .env or .env.production. It is uploaded only if an ignore file includes it."""
     name = path.name.lower()
-    return (name == ".env" or name.startswith(".env.")) and not name.endswith(_TEMPLATE_SUFFIXES) and path.is_file()
+    return bool(_ENV_FILE.fullmatch(name)) and not _TEMPLATE.fullmatch(name) and path.is_file()
 
 
 @dataclass(frozen=True, repr=False)

@@ -83,8 +83,8 @@ def test_an_env_file_in_a_list_of_files_is_rejected(laptop):
 
 @both_options
 def test_dotenv_files_need_a_pattern_that_names_them(laptop, options):
-    secret = (".env", ".env.local", "conf/.env.production", "data/.env")
-    harmless = (".env.example", ".env.production.sample", ".environment", "venv/.env/kept")
+    secret = (".env", ".env.local", "conf/.env.production", "data/.env", ".env-prod", ".env~", ".envrc")
+    harmless = (".env.example", ".env-sample", ".env.production.sample", ".environment", "venv/.env/kept")
     laptop.write(dict.fromkeys(secret + harmless, "A=1") | {".sparkdignore": "!*\n!data/\n!conf/**", "lib/.env/pyvenv.cfg": ""})
     run("sh", "-c", "git init && git add .")
 

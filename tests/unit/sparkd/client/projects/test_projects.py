@@ -302,15 +302,15 @@ def test_pips_index_is_used_without_pip_and_never_replaced_silently(laptop, monk
 
 
 def test_a_project_has_the_files_that_git_selects_unless_sparkdignore_differs(laptop):
-    tree(laptop.top, {"config/git/ignore": ".envrc"})
-    names = {".envrc", "logs.py", "data/a.csv", "data/b.csv", "notes/private.txt", "lib/old.py", "lib/new.py", "a/big.bin"}
+    tree(laptop.top, {"config/git/ignore": ".tool"})
+    names = {".tool", "logs.py", "data/a.csv", "data/b.csv", "notes/private.txt", "lib/old.py", "lib/new.py", "a/big.bin"}
     laptop.write(dict.fromkeys(names, ""))
     run("sh", "-c", "git init && git add logs.py lib/old.py a")
     laptop.write({".gitignore": "log*\ndata/\nlib/", ".sparkdignore": "!data/a.csv\n*.bin", "a/.gitignore": "!big.bin", "main.py": ""})
     laptop.write({"notes/.sparkdignore": "private.txt".encode("utf-16")})
     laptop.output()
     assert {name for name in names if (laptop.job / name).exists()} == {"logs.py", "data/a.csv", "lib/old.py"}
-    assert names & project_files(laptop.root, (notices := []).append).keys() == {".envrc", "a/big.bin"}
+    assert names & project_files(laptop.root, (notices := []).append).keys() == {".tool", "a/big.bin"}
     assert "data/, lib/, logs.py" in notices[0]
 
 
