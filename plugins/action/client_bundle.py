@@ -21,7 +21,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.certificates i
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client import access, credentials, pythons, routes, settings, tokens
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import user_registry, web_logins
-from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, maven
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors, job_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import files as config_files
@@ -146,8 +146,9 @@ class ActionModule(HostAction):
         self.mark_encrypted(*{"spark_defaults"} & set(self.variables))
         urls = map(artifacts.public_url, connectors.repository_urls(self.variables["spark_maven_repositories"], part["central"]))
         properties = settings.with_connectors(self.variables, properties, part["connectors"])
+        jars = {path: sha256 for path, sha256 in part["jars"].items() if not maven.is_native_engine(part, path)}
         files = {
-            "connectors.sh": self.render("client/connectors.sh.j2", jars=part["jars"], repositories=list(urls)).encode(),
+            "connectors.sh": self.render("client/connectors.sh.j2", jars=jars, repositories=list(urls)).encode(),
             "connectors.conf": self.render("client/spark-defaults.conf.j2", properties=properties).encode(),
         }
         return files, properties

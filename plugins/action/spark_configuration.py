@@ -5,6 +5,8 @@ from __future__ import annotations
 import dataclasses
 import posixpath
 import shlex
+import tempfile
+import zipfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -67,6 +69,8 @@ class ActionModule(HostAction):
         digests = {path: sha256 for path, (_, sha256) in sources.items()}
         uploads, jar_entries = spark_extras.jar_entries(digests, state, () if only_new_jars else pruned)
         for path in uploads:
+            if spark_extras.is_native_engine(path):  # The library comes first, so that an interrupted run repeats both uploads.
+                self._upload_library(sources[path][0], spark_extras.library_path(path), state.machine)
             self._upload(sources[path][0], path)
         if only_new_jars:
             if uploads:
@@ -152,6 +156,13 @@ class ActionModule(HostAction):
             return spark_extras.verified(jar, self._find("spark_extra_jars", jar.source))
         except (ArtifactError, OSError) as error:
             raise ValueError(f"spark_extra_jars: {error}") from None
+
+    def _upload_library(self, jar: Path, dest: str, machine: str) -> None:
+        with zipfile.ZipFile(jar) as archive, tempfile.TemporaryDirectory(dir=jar.parent) as directory:
+            member = spark_extras.library_member(machine)
+            if member not in archive.namelist():
+                raise ValueError(f"spark_connectors: comet has no library for the architecture {machine}. Remove comet.")
+            self._upload(Path(archive.extract(member, directory)), dest)
 
     def _upload(self, source: Path, dest: str) -> None:
         self.result["changed"] = True

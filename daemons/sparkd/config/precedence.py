@@ -20,6 +20,7 @@ from typing import TypeVar
 from ..core import sizes
 from ..core.resources import asked_by
 from ..core.values import INHERITS_PROPERTY, DriverDescription
+from ..shared import native_engine
 from . import adaptive_defaults, driver_properties
 from .portability import is_inheritable
 from .sources import ConfigError, problem
@@ -118,6 +119,8 @@ def inherit(submitted: Mapping[str, str], defaults: Mapping[str, str]) -> Proper
     properties.override({key: value for key, value in defaults.items() if is_inheritable(key)}, CLUSTER_SOURCE)
     properties.override(submitted, SUBMISSION_SOURCE)
     properties.adapt(sizes.adjustments(properties.values, submitted))
+    if native_engine.is_selected(properties.values):
+        properties.adapt(sizes.native_memory(properties.values, submitted))
     properties.adapt(adaptive_defaults.adjustments(properties.values, submitted))
     if DRIVER_MEMORY in properties.values:
         properties.values[DRIVER_MEMORY] = driver_properties.heap_size(properties.values[DRIVER_MEMORY], properties.driver_memory_mb())

@@ -21,6 +21,7 @@ DISCONNECT_TIMEOUTS = "disconnect-timeouts"
 SCHEDULES = "schedules"
 #: A worker announces this feature if it reports the standbys that lack it.
 BACKFILLS = "backfills"
+NATIVE = "native"
 
 # No driver selects a worker by the following features, so they have no row.
 #: The worker can send the files in a driver's working directory. A leader of 0.7.0 requires this announcement.
@@ -63,6 +64,10 @@ def _has_disconnect_timeout(description: DriverDescription) -> bool:
     return description.disconnect_timeout_s is not None
 
 
+def _is_native(description: DriverDescription) -> bool:
+    return description.is_native
+
+
 #: The features from the oldest to the newest. A daemon that announces a feature also has the earlier features.
 FEATURES = (
     Feature(UPLOADS, "uploaded files", on_masters=False, needs_worker=_has_uploads),
@@ -71,6 +76,7 @@ FEATURES = (
     Feature(DISCONNECT_TIMEOUTS, "--disconnect-timeout", on_masters=True, needs_worker=_has_disconnect_timeout),
     Feature(SCHEDULES, "schedules", on_masters=True, needs_worker=None),
     Feature(BACKFILLS, "backfills, notifications and date formats", on_masters=True, needs_worker=None),
+    Feature(NATIVE, "--native", on_masters=True, needs_worker=_is_native),
 )
 MASTER_FEATURES = tuple(feature.name for feature in FEATURES if feature.on_masters)
 WORKER_FEATURES = tuple(feature.name for feature in FEATURES if feature.needs_worker)

@@ -30,6 +30,12 @@ SMALL_HEAP_MB = 1024
 MIN_HEAP_MB = 500
 #: A computed heap is at most this share of its process's memory. Most of the rest is for Python.
 HEAP_SHARE = 0.65
+#: A native job's off-heap memory is this share of the heap that an ordinary job has.
+NATIVE_SHARE = 0.5
+#: A native shuffle or sort fails if it cannot reserve the memory for a few batches.
+MIN_OFF_HEAP_MB = 256
+OFF_HEAP_ENABLED = "spark.memory.offHeap.enabled"
+OFF_HEAP_SIZE = "spark.memory.offHeap.size"
 #: Spark's own default parallelism is never lower.
 MIN_PARALLELISM = 2
 
@@ -271,6 +277,28 @@ def adjustments(properties: Mapping[str, str], submitted: Collection[str]) -> di
     if EXECUTOR_CORES in chosen:
         changes[CHOSEN_CORES_PROPERTY] = "1"
     return {key: value for key, value in changes.items() if value != properties.get(key)}
+
+
+def native_memory(properties: Mapping[str, str], submitted: Collection[str]) -> dict[str, str]:
+    """Return the properties that give a native job off-heap memory. A computed heap shrinks by that amount, so the same executors fit.
+
+    `properties` has the result of `adjustments`. `submitted` has the keys that did not come from the cluster.
+    """
+    changes = {} if OFF_HEAP_ENABLED in properties else {OFF_HEAP_ENABLED: "true"}
+    kind = "driver" if _is_local(properties) else "executor"
+    heap_key = f"spark.{kind}.memory"
+    heap_mb = ProcessSize.of(properties, kind).heap_mb
+    if OFF_HEAP_SIZE in properties or not heap_mb:
+        return changes
+    off_heap_mb = int(heap_mb * NATIVE_SHARE)
+    computed = ComputedSizes.parse(properties.get(PROPERTY, ""))
+    if computed and (heap_mb == computed.executor.heap_mb if kind == "executor" else computed.driver.heap_mb and heap_key not in submitted):
+        remaining_mb = max(heap_mb - off_heap_mb, min(heap_mb, MIN_HEAP_MB))
+        off_heap_mb = heap_mb - remaining_mb
+        changes[heap_key] = f"{remaining_mb}m"
+        if kind == "executor":
+            changes[PROPERTY] = str(replace(computed, executor=replace(computed.executor, heap_mb=remaining_mb)))
+    return changes | {OFF_HEAP_SIZE: f"{max(off_heap_mb, MIN_OFF_HEAP_MB)}m"}
 
 
 def _fit_driver(computed: ComputedSizes, driver: ProcessSize, executor: ProcessSize, properties: Mapping[str, str]) -> ProcessSize:

@@ -9,6 +9,7 @@ from ..core import codec, job_options
 from ..core import uploads as upload_rules
 from ..core.resources import asked_by
 from ..core.values import FROM_HOST_PROPERTY, DriverDescription, Json, Upload
+from ..shared import native_engine
 from ..shared.versions import MINOR
 
 T = TypeVar("T")
@@ -20,7 +21,7 @@ _VERSIONS = ("spark_line", "python_version")
 _TEXTS = ("name", "resource", "main_class", *_VERSIONS)
 _LISTS = ("argv", "arguments", "java_options", "class_path", "library_path", "outputs")
 _MAPS = ("environment", "properties")
-_KNOWN = frozenset((*_TEXTS, *_LISTS, *_MAPS, "kind", "cores", "memory_mb", "supervise", "uploads", *job_options.TYPES))
+_KNOWN = frozenset((*_TEXTS, *_LISTS, *_MAPS, "kind", "cores", "memory_mb", "supervise", "uploads", "native", *job_options.TYPES))
 #: For each kind of driver, the field that names the program.
 _PROGRAM_FIELDS = {"command": "argv", "jvm": "main_class", "python": "resource"}
 
@@ -42,6 +43,7 @@ def parse_description(body: Json) -> DriverDescription:
     fields = _parse_basic_fields(body)
     if not fields[_PROGRAM_FIELDS[kind]]:
         raise BadDescription(f"description.{_PROGRAM_FIELDS[kind]}: required when kind is {kind}")
+    fields["properties"] |= _parse_native(body)
     from_host = set(fields["properties"].pop(FROM_HOST_PROPERTY, "").split(","))
     description = DriverDescription(
         **fields,
@@ -77,6 +79,15 @@ def _parse_basic_fields(body: Mapping[str, Json]) -> dict[str, Any]:
     if not isinstance(fields["supervise"], bool):
         raise BadDescription("description.supervise: must be true or false")
     return fields
+
+
+def _parse_native(body: Mapping[str, Json]) -> dict[str, str]:
+    """Return the property for the field `native`. The field exists because an older leader rejects it, but would ignore the property."""
+    if not _decode(bool, body.get("native", False), "native"):
+        return {}
+    if body["kind"] == "command":
+        raise BadDescription("description.native: requires the kind jvm or python")
+    return {native_engine.PROPERTY: "true"}
 
 
 def _parse_uploads(value: Json) -> tuple[Upload, ...]:

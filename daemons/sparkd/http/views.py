@@ -63,6 +63,7 @@ def _driver(cluster: Cluster, driver: Driver) -> dict[str, Json]:
         "started_ms": driver.started_ms,
         "ended_ms": driver.ended_ms,
         **job_options.chosen(description),
+        **({"native": True} if description.is_native else {}),
         **({"retried": driver.retried or 0} if description.retries is not None else {}),
         **({"timed_out": True} if driver.timed_out else {}),
         **({"unconfirmed_attempts": [attempt.number for attempt in driver.unconfirmed]} if driver.past and driver.unconfirmed else {}),

@@ -8,6 +8,7 @@ health         the thresholds and messages of `sparkd check` and status.yml
 health_metrics extracts the values for those rules from a daemon's metrics
 index_conflicts
                finds a name under which two package indexes have different packages
+native_engine  the property, the files and the Spark versions of the native engine
 pip_config     reads pip's settings and translates them for uv
 secret_keys    the definition of a secret, and redaction
 text_files     reads the files that users write, up to a size limit

@@ -11,6 +11,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settin
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config import adaptive_defaults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core import sizes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import native_engine
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import EXTENSIONS, configured
 
 Variables = Mapping[str, Any]
@@ -78,9 +79,19 @@ def properties(variables: Variables) -> dict[str, str]:
     result |= sizes.cores_for_tasks({**computed, **result})
     changes = adaptive_defaults.adjustments(job_defaults.properties(variables) | result, result)
     result |= {key: value for key, value in changes.items() if value is not None}
+    if native_engine.is_selected(result):
+        result |= _native_properties(variables, job_defaults.properties(variables) | recommended.explicit_properties(variables) | result)
     if EXTENSIONS in result:
         result[EXTENSIONS] = configured(result, connectors.of_version(variables))[EXTENSIONS]
     return result | _extended_lists(variables, recommended.explicit_properties(variables) | result)
+
+
+def _native_properties(variables: Variables, given: Mapping[str, str]) -> dict[str, str]:
+    """Return the properties that run a server with the native engine. `given` includes the cluster's defaults."""
+    paths = {"spark.driver.extraClassPath": native_engine.JAR, "spark.driver.extraLibraryPath": native_engine.LIBRARY_DIRECTORY}
+    found = {key: ":".join(filter(None, (given.get(key), f"{variables['spark_home']}/{path}"))) for key, path in paths.items()}
+    found |= native_engine.plugin_properties(given)
+    return found | sizes.native_memory(given, written(variables["spark_connect_properties"]))
 
 
 def _extended_lists(variables: Variables, given: Mapping[str, str]) -> dict[str, str]:

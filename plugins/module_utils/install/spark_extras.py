@@ -12,14 +12,14 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import writes_jar
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import native_engine, writes_jar
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.class_archive import FIRST_JAR
 
 #: The file in spark_conf_dir that lists the files of spark_conf_files, so that a later run can remove them.
 MANIFEST = ".extra-files"
 #: The directory in spark_conf_dir with the configuration for users who may not read secrets.
 PUBLIC_DIR = "without-secrets"
-#: The directory in a Spark version that holds the extra jars. Each has a symlink in jars/.
+#: The directory in a Spark version that holds the extra jars. Each has a symlink in jars/, except for the native engine.
 JAR_DIR = "extra-jars"
 LEVELS = ("off", "fatal", "error", "warn", "info", "debug", "trace", "all")
 #: The files that the roles write to spark_conf_dir, and the variable that changes each.
@@ -151,6 +151,21 @@ def jar_link(path: str) -> str:
     return f"{version_dir}/jars/{name}"
 
 
+def is_native_engine(path: str) -> bool:
+    """Return whether an installed jar is the native engine."""
+    return path.endswith(f"/{native_engine.JAR}")
+
+
+def library_path(engine_path: str) -> str:
+    """Return the path of the unpacked library, given the path of the native engine's jar."""
+    return f"{engine_path.removesuffix(native_engine.JAR)}{native_engine.LIBRARY_DIRECTORY}/{native_engine.LIBRARY_NAME}"
+
+
+def library_member(machine: str) -> str:
+    """Return the name of a host's library in the native engine's jar. `machine` is the output of uname -m."""
+    return f"org/apache/comet/linux/{'amd64' if machine == 'x86_64' else machine}/{native_engine.LIBRARY_NAME}"
+
+
 def artifact(path: str) -> str:
     """Return a jar's path or name without the version, and without the group that a connector's jar has."""
     directory, slash, name = path.rpartition("/")
@@ -182,7 +197,9 @@ def jar_entries(digests: Mapping[str, str], state: HostState, pruned: Collection
             )
     stale = sorted(state.jars.keys() - {*wanted, *kept_jars(digests, state, pruned)})
     entries = [{"path": item, "state": "absent"} for path in stale for item in (jar_link(path), path) if item not in state.other_jars]
-    entries += [{"path": jar_link(path), "state": "link", "target": f"../{JAR_DIR}/{path.rsplit('/', 1)[-1]}"} for path in wanted]
+    entries += [{"path": library_path(path), "state": "absent"} for path in stale if is_native_engine(path)]
+    linked = [path for path in wanted if not is_native_engine(path)]
+    entries += [{"path": jar_link(path), "state": "link", "target": f"../{JAR_DIR}/{path.rsplit('/', 1)[-1]}"} for path in linked]
     return [path for path in wanted if state.jars.get(path) != digests[path]], entries
 
 

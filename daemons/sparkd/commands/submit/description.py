@@ -10,6 +10,7 @@ from ...client.job_versions import JobVersions
 from ...client.submit_defaults import Properties
 from ...config.values import memory_mb
 from ...core.scheduling.queues import QUEUE_PROPERTY
+from ...shared import native_engine
 from ...shared.secret_keys import public_url
 from ..common import UsageError, report
 from . import env_files, scala
@@ -63,6 +64,8 @@ def _describe_spark_program(options: SubmitOptions, properties: Properties, file
     properties.values |= file_lists
     jar = resource if options.jar else ""
     fields = submit_defaults.driver_fields(properties, jar, _choose_name(options, resource), options.supervise, warn, resolved=file_lists)
+    if native_engine.is_selected(properties.values):
+        fields = {**fields, "native": True}
     return {**fields, "resource": resource, "main_class": options.class_name, "arguments": options.driver_arguments}
 
 
@@ -78,6 +81,8 @@ def _choose_name(options: SubmitOptions, resource: str) -> str:
 def _apply_property_options(options: SubmitOptions, properties: Properties) -> None:
     if options.queue:
         properties.override({QUEUE_PROPERTY: options.queue}, "--queue")
+    if options.native:
+        properties.override({native_engine.PROPERTY: "true"}, "--native")
     for option, value in options.property_options.items():
         if options.kind == "command":
             raise UsageError(f"{option.flag} requires --jar or --py; a command does not read Spark properties")

@@ -64,6 +64,7 @@ class SubmitOptions:
     module: str
     python: str
     spark_version: str
+    native: bool
     arguments: Sequence[str]  # The words after --.
 
     # The job's files.
@@ -137,6 +138,8 @@ def validate_program(options: SubmitOptions) -> None:
         raise UsageError("--jar requires --class, the application's main class")
     if options.kind == "command" and not options.arguments:
         raise UsageError("nothing to run: pass a command after --, or --jar and --class, or --py (see sparkd submit --help)")
+    if options.kind == "command" and options.native:
+        raise UsageError("--native requires --jar, --py or --project")
     if options.kind == "command" and options.upload:
         raise UsageError("--upload requires --jar or --py; to upload the files of a command, use --working-dir")
 

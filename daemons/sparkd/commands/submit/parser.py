@@ -143,6 +143,8 @@ def _add_program_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument("--python", default="", metavar="X.Y", help=about)
     about = "Spark version, which all workers must have (default: the workers' default)"
     group.add_argument("--spark-version", default="", metavar="X.Y", help=about)
+    about = "run SQL and DataFrame operators in the native engine, Apache DataFusion Comet; needs the connector comet"
+    group.add_argument("--native", action="store_true", help=about)
 
 
 def _add_project_options(parser: argparse.ArgumentParser) -> None:

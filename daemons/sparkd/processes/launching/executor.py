@@ -14,10 +14,10 @@ from ...config import adaptive_defaults
 from ...core.values import ApplicationDescription, ProcessRef
 from ...rpc.spark.auth_settings import SECRET_VARIABLE
 from ...rpc.spark.messages import Command
-from ...shared import writes_jar
+from ...shared import native_engine, writes_jar
 from ..discovery import RESOURCES_FILE, allocation
 from . import java
-from .launch import Launch, LaunchContext, LaunchError, base_environment, check, with_tmp_dir
+from .launch import Launch, LaunchContext, LaunchError, base_environment, check, require_native_engine, with_tmp_dir
 from .security import authenticates
 from .staging import JOB_VARIABLE
 
@@ -66,6 +66,9 @@ def executor(
         environment[SECRET_VARIABLE] = place.auth_secret
     if library:
         environment[java.LIBRARY_PATH] = library
+    if native_engine.EXECUTOR_VARIABLE in command.environment:
+        require_native_engine(place)
+        environment = native_engine.add_to(environment, place.spark_home)
     values = {"EXECUTOR_ID": ref.number, "HOSTNAME": place.host, "CORES": cores, "APP_ID": ref.owner, "RESOURCE_PROFILE_ID": profile_id}
     placeholders = {f"{{{{{name}}}}}": str(value) for name, value in values.items()}
     options = (text.replace("{{APP_ID}}", ref.owner).replace("{{EXECUTOR_ID}}", str(ref.number)) for text in command.java_opts)

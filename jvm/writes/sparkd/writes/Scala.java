@@ -8,7 +8,7 @@ import scala.collection.Iterable;
 import scala.collection.Iterator;
 
 /** Calls Spark's methods whose signatures differ between its versions. In particular, Seq is another class in Scala 2.12 than in 2.13. */
-final class Scala {
+public final class Scala {
     private Scala() {}
 
     /** Returns the public method with a name and a number of parameters, or null. */
@@ -23,7 +23,7 @@ final class Scala {
 
     /** Calls a method, and throws its exception unchanged, as Scala code does. */
     @SuppressWarnings("unchecked")
-    static <T> T call(Object target, String name, Object... arguments) {
+    public static <T> T call(Object target, String name, Object... arguments) {
         Method method = findMethod(target, name, arguments.length);
         if (method == null) {
             throw new NoSuchMethodError(target.getClass().getName() + "." + name);
@@ -38,7 +38,7 @@ final class Scala {
     }
 
     /** Calls a method that returns a Seq. */
-    static <T> List<T> callForList(Object target, String name, Object... arguments) {
+    public static <T> List<T> callForList(Object target, String name, Object... arguments) {
         Iterable<T> sequence = call(target, name, arguments);
         List<T> elements = new ArrayList<>();
         for (Iterator<T> iterator = sequence.iterator(); iterator.hasNext(); ) {

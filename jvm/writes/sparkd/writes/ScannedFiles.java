@@ -1,12 +1,14 @@
 package sparkd.writes;
 
 import java.net.URI;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.apache.hadoop.fs.FileStatus;
 import org.apache.spark.sql.catalyst.expressions.Expression;
 import org.apache.spark.sql.catalyst.expressions.PlanExpression;
 import org.apache.spark.sql.execution.FileSourceScanExec;
@@ -21,7 +23,7 @@ import org.apache.spark.sql.execution.datasources.PartitioningAwareFileIndex;
 import scala.collection.immutable.Nil$;
 
 /** Collects the files that a physical plan scans, from the listings that Spark already has. */
-final class ScannedFiles {
+public final class ScannedFiles {
     private static final Object NO_FILTERS = Nil$.MODULE$;
 
     private final Map<URI, Long> modificationTimes = new HashMap<>();
@@ -41,7 +43,11 @@ final class ScannedFiles {
             return;
         }
         if (node instanceof FileSourceScanExec) {
-            addScan((FileSourceScanExec) node);
+            FileSourceScanExec scan = (FileSourceScanExec) node;
+            addIndex(scan.relation().location(), staticPartitionFilters(scan));
+        } else if (node.getClass().getSimpleName().equals("CometNativeScanExec")) {
+            // A cached DataFrame of a native job has a plan that Comet has converted.
+            visit(Scala.call(node, "originalPlan"));
         } else if (node instanceof LogicalRelation && ((LogicalRelation) node).relation() instanceof HadoopFsRelation) {
             // A subquery is still a logical plan.
             addIndex(((HadoopFsRelation) ((LogicalRelation) node).relation()).location(), NO_FILTERS);
@@ -53,10 +59,23 @@ final class ScannedFiles {
         Scala.callForList(node, "innerChildren").forEach(this::visit);
     }
 
-    private void addScan(FileSourceScanExec scan) {
+    /** Returns the files that a scan can read. */
+    public static List<FileStatus> list(FileSourceScanExec scan) {
+        return list(scan.relation().location(), staticPartitionFilters(scan));
+    }
+
+    private static List<FileStatus> list(FileIndex index, Object partitionFilters) {
+        List<FileStatus> files = new ArrayList<>();
+        for (PartitionDirectory partition : Scala.<PartitionDirectory>callForList(index, "listFiles", partitionFilters, NO_FILTERS)) {
+            Scala.<FileStatusWithMetadata>callForList(partition, "files").forEach(file -> files.add(file.fileStatus()));
+        }
+        return files;
+    }
+
+    private static Object staticPartitionFilters(FileSourceScanExec scan) {
         List<Expression> filters = Scala.callForList(scan, "partitionFilters");
         boolean needsSubquery = filters.stream().anyMatch(filter -> filter.exists(part -> part instanceof PlanExpression));
-        addIndex(scan.relation().location(), needsSubquery ? NO_FILTERS : Scala.call(scan, "partitionFilters"));
+        return needsSubquery ? NO_FILTERS : Scala.call(scan, "partitionFilters");
     }
 
     private void addIndex(FileIndex index, Object partitionFilters) {
@@ -67,10 +86,8 @@ final class ScannedFiles {
             }
             return;
         }
-        for (PartitionDirectory partition : Scala.<PartitionDirectory>callForList(index, "listFiles", partitionFilters, NO_FILTERS)) {
-            for (FileStatusWithMetadata file : Scala.<FileStatusWithMetadata>callForList(partition, "files")) {
-                modificationTimes.put(file.getPath().toUri(), file.getModificationTime());
-            }
+        for (FileStatus file : list(index, partitionFilters)) {
+            modificationTimes.put(file.getPath().toUri(), file.getModificationTime());
         }
     }
 }

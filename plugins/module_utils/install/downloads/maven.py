@@ -22,6 +22,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install import
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts, maven_relay, spark_layout
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.artifacts import ArtifactError
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import native_engine
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import EXCLUDED_GROUPS
 
 TIMEOUT_S = 3600
@@ -29,6 +30,7 @@ TIMEOUT_S = 3600
 _REDUNDANT_SHARE = 0.9
 #: Spark's jars with these prefixes are excluded by name, which saves their download. Other names are ambiguous, so their classes decide.
 _SPARK_MODULES = ("spark-", "scala-", "hadoop-")
+_COMET_MODULE = "comet-spark-"
 _IVY_JAR = "ivy.jar"
 _IVY_RESOLVER = "org/apache/ivy/plugins/resolver/IBiblioResolver.class"
 _SETTINGS = """<ivysettings><settings defaultResolver="relay"/><caches defaultCacheDir="${user.dir}/cache"/>
@@ -90,9 +92,14 @@ def jars(lock: connectors.Lock, repositories: Sequence[str]) -> Iterator[spark_e
     """Yield the locked jars as entries of spark_extra_jars. Their names include the group, because artifact names are not unique."""
     for version, part in lock.items():
         for path, sha256 in part["jars"].items():
-            name = f"{_module_at(path).group}@{artifacts.file_name(path)}"
+            name = native_engine.JAR_NAME if is_native_engine(part, path) else f"{_module_at(path).group}@{artifacts.file_name(path)}"
             urls = [f"{repository}/{path}" for repository in connectors.repository_urls(repositories, part["central"])]
             yield spark_extras.Jar(name, urls[0], artifacts.Checksum("sha256", sha256), (version,), tuple(urls[1:]))
+
+
+def is_native_engine(part: Mapping[str, Any], path: str) -> bool:
+    """Return whether a jar in a Spark version's part of the lock belongs to the connector comet."""
+    return native_engine.CONNECTOR in part["connectors"] and _module_at(path).name.startswith(_COMET_MODULE)
 
 
 def resolve(wanted: Sequence[str], version: str, repositories: Sequence[str], cache: Path) -> dict[str, Any]:
@@ -243,8 +250,8 @@ def _ivy_module(dependencies: Sequence[_Dependency], excluded: Collection[_Modul
     rows = []
     for dependency in dependencies:
         module = dependency.module
-        # spark-hadoop-cloud depends on the connectors of all clouds.
-        transitive = "false" if module.name.startswith("spark-hadoop-cloud") else "true"
+        # spark-hadoop-cloud depends on the connectors of all clouds. Comet's jar includes its libraries.
+        transitive = "false" if module.name.startswith(("spark-hadoop-cloud", _COMET_MODULE)) else "true"
         attributes = f'org="{module.group}" name="{module.name}" rev="{dependency.version}" force="true" transitive="{transitive}"'
         artifact = f'<artifact name="{module.name}" type="jar" m:classifier="{dependency.classifier}"/>' if dependency.classifier else ""
         excluded_group = EXCLUDED_GROUPS.get(f"{module.group}:{module.name}:{dependency.version}")

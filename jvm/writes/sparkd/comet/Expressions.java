@@ -1,0 +1,61 @@
+package sparkd.comet;
+
+import org.apache.spark.sql.catalyst.expressions.Cast;
+import org.apache.spark.sql.catalyst.expressions.ConvertTimezone;
+import org.apache.spark.sql.catalyst.expressions.Expression;
+import org.apache.spark.sql.catalyst.expressions.MakeTimestamp;
+import org.apache.spark.sql.catalyst.expressions.TimeZoneAwareExpression;
+import org.apache.spark.sql.catalyst.expressions.ToPrettyString;
+import org.apache.spark.sql.catalyst.expressions.UTCTimestamp;
+import org.apache.spark.sql.catalyst.expressions.UnaryExpression;
+import org.apache.spark.sql.types.BinaryType;
+import org.apache.spark.sql.types.DataType;
+import org.apache.spark.sql.types.StringType;
+import org.apache.spark.sql.types.TimestampType;
+
+/** Finds the expressions whose results differ in Comet, although Comet would run them. */
+final class Expressions {
+    private Expressions() {}
+
+    /** Returns why Spark must evaluate an expression, or null. */
+    static String check(Expression expression) {
+        if (usesZoneRules(expression)) {
+            return expression.prettyName() + " needs Java's time zone database, because its zone is not a fixed offset such as UTC";
+        }
+        if (expression instanceof Cast && has(inputType(expression), BinaryType.class) && has(expression.dataType(), StringType.class)) {
+            return "A cast from binary to string must keep invalid UTF-8";
+        }
+        return null;
+    }
+
+    /** Comet's own database can be older or newer than Java's, and has no daylight saving time after 2099. */
+    private static boolean usesZoneRules(Expression expression) {
+        boolean namesZone = expression instanceof UTCTimestamp
+                || expression instanceof ConvertTimezone
+                || expression instanceof MakeTimestamp && ((MakeTimestamp) expression).timezone().isDefined();
+        if (namesZone) {
+            return true;
+        }
+        if (!(expression instanceof TimeZoneAwareExpression)) {
+            return false;
+        }
+        TimeZoneAwareExpression aware = (TimeZoneAwareExpression) expression;
+        if (aware.timeZoneId().isEmpty() || aware.zoneId().getRules().isFixedOffset()) {
+            return false;
+        }
+        // These two expressions have a zone whatever their types are.
+        if (expression instanceof Cast || expression instanceof ToPrettyString) {
+            return has(inputType(expression), TimestampType.class) || has(expression.dataType(), TimestampType.class);
+        }
+        return true;
+    }
+
+    private static DataType inputType(Expression expression) {
+        return ((UnaryExpression) expression).child().dataType();
+    }
+
+    /** Returns whether a type, or a type nested in it, has a class. */
+    static boolean has(DataType type, Class<? extends DataType> wanted) {
+        return type.existsRecursively(wanted::isInstance);
+    }
+}

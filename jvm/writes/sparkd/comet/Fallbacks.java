@@ -1,0 +1,127 @@
+package sparkd.comet;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.apache.hadoop.fs.FileStatus;
+import org.apache.spark.SparkContext;
+import org.apache.spark.sql.SparkSession;
+import org.apache.spark.sql.SparkSessionExtensions;
+import org.apache.spark.sql.SparkSessionExtensionsProvider;
+import org.apache.spark.sql.catalyst.expressions.Expression;
+import org.apache.spark.sql.catalyst.rules.Rule;
+import org.apache.spark.sql.catalyst.trees.TreeNode;
+import org.apache.spark.sql.catalyst.trees.TreeNodeTag;
+import org.apache.spark.sql.execution.ColumnarRule;
+import org.apache.spark.sql.execution.FileSourceScanExec;
+import org.apache.spark.sql.execution.SparkPlan;
+import org.apache.spark.sql.execution.datasources.parquet.ParquetFileFormat;
+import org.apache.spark.sql.execution.datasources.v2.BatchScanExec;
+import scala.runtime.BoxedUnit;
+import sparkd.writes.Scala;
+import sparkd.writes.ScannedFiles;
+
+/**
+ * Keeps a scan in Spark if Comet would return other results, or would bypass sparkd's checks. The operators above it then also stay there.
+ *
+ * Spark applies the extensions in their order, so this class must precede Comet's extension.
+ */
+public class Fallbacks implements SparkSessionExtensionsProvider {
+    private static final List<String> NATIVE_SCHEMES = Arrays.asList("file", "s3a");
+
+    @Override
+    public BoxedUnit apply(SparkSessionExtensions extensions) {
+        // Comet converts an adaptive plan before its stages exist, and any other plan in a columnar rule.
+        extensions.injectQueryStagePrepRule(MarkScans::new);
+        extensions.injectColumnar(session -> new ColumnarRule() {
+            @Override
+            public Rule<SparkPlan> preColumnarTransitions() {
+                return new MarkScans(session);
+            }
+        });
+        return BoxedUnit.UNIT;
+    }
+
+    private static class MarkScans extends Rule<SparkPlan> {
+        private final SparkContext context;
+
+        MarkScans(SparkSession session) {
+            context = session.sparkContext();
+        }
+
+        @Override
+        public SparkPlan apply(SparkPlan plan) {
+            List<SparkPlan> operators = nodesOf(plan);
+            String planReason = findDifferingExpression(operators);
+            for (SparkPlan operator : operators) {
+                if (operator instanceof FileSourceScanExec) {
+                    addReason(operator, planReason != null ? planReason : checkFiles((FileSourceScanExec) operator));
+                } else if (operator instanceof BatchScanExec && planReason != null) {
+                    addReason(operator, planReason);
+                    // Comet's rule for Iceberg ignores an existing reason.
+                    TreeNodeTag<BoxedUnit> skip = Scala.call(cometObject("rules.CometScanRule"), "SKIP_COMET_SCAN_TAG");
+                    operator.setTagValue(skip, BoxedUnit.UNIT);
+                }
+            }
+            return plan;
+        }
+
+        /** Returns why Spark must read a scan's files, or null. */
+        private String checkFiles(FileSourceScanExec scan) {
+            if (scan.relation().fileFormat().getClass() != ParquetFileFormat.class) {
+                return null; // Comet reads no other format.
+            }
+            String jobDirectory = context.isLocal() ? null : context.conf().get("spark.executorEnv.SPARKD_JOB_DIR", null);
+            List<FileStatus> files = ScannedFiles.list(scan);
+            for (FileStatus file : files) {
+                String scheme = file.getPath().toUri().getScheme();
+                if (!NATIVE_SCHEMES.contains(scheme)) {
+                    return "Only Spark reads files with the scheme " + scheme;
+                }
+                if (jobDirectory != null && file.getPath().toUri().getPath().startsWith(jobDirectory + "/")) {
+                    return "Only Spark reads an executor's copy of the job's own files";
+                }
+            }
+            return LegacyDates.check(scan, files);
+        }
+    }
+
+    private static String findDifferingExpression(List<SparkPlan> operators) {
+        List<Expression> expressions = new ArrayList<>();
+        for (SparkPlan operator : operators) {
+            Scala.<Expression>callForList(operator, "expressions").forEach(root -> expressions.addAll(nodesOf(root)));
+        }
+        for (Expression expression : expressions) {
+            String reason = Expressions.check(expression);
+            if (reason != null) {
+                return reason;
+            }
+        }
+        return null;
+    }
+
+    private static <T extends TreeNode<T>> List<T> nodesOf(T tree) {
+        List<T> nodes = new ArrayList<>();
+        tree.foreach(node -> {
+            nodes.add(node);
+            return BoxedUnit.UNIT;
+        });
+        return nodes;
+    }
+
+    /** Comet does not convert a file scan that has a reason, and shows the reason in the extended plan. */
+    private static void addReason(SparkPlan scan, String reason) {
+        if (reason != null) {
+            Object reasons = new scala.collection.immutable.Set.Set1<>(reason);
+            Scala.call(cometObject("CometSparkSessionExtensions"), "withFallbackReasons", scan, reasons);
+        }
+    }
+
+    private static Object cometObject(String name) {
+        try {
+            return Class.forName("org.apache.comet." + name + "$").getField("MODULE$").get(null);
+        } catch (ReflectiveOperationException error) {
+            throw new IllegalStateException("This release of Comet is not supported. Use the release of the connector comet.", error);
+        }
+    }
+}

@@ -1,0 +1,95 @@
+"""native_job.py DIRECTORY BUCKET_URL: print each query's rows and final plan as JSON. The first run writes the tables."""
+
+import json
+import os
+import sys
+from pathlib import Path
+
+from pyspark.sql import SparkSession
+
+directory, bucket = sys.argv[1:]
+builder = SparkSession.builder.config("spark.sql.shuffle.partitions", "2").config("spark.sql.session.timeZone", "UTC")
+builder = builder.config("spark.sql.catalog.ice", "org.apache.iceberg.spark.SparkCatalog").config("spark.sql.catalog.ice.type", "hadoop")
+# A program's own list of plugins must not remove the engine.
+spark = builder.config("spark.sql.catalog.ice.warehouse", f"{directory}/iceberg").config("spark.plugins", "").getOrCreate()
+GROUPED = "SELECT k, count(*), sum(id), max(day) FROM {} GROUP BY k ORDER BY k"
+LEGACY = {"spark.sql.parquet.datetimeRebaseModeInWrite": "LEGACY", "spark.sql.parquet.int96RebaseModeInWrite": "LEGACY"}
+results = {}
+
+
+def write(name, query, settings=None):
+    for key, value in (settings or {}).items():
+        spark.conf.set(key, value)
+    spark.sql(query).coalesce(1).write.parquet(f"{directory}/{name}")
+    for key in settings or {}:
+        spark.conf.unset(key)
+
+
+def table(name):
+    return f"parquet.`{directory}/{name}`"
+
+
+def run(name, query, settings=None):
+    previous = {key: spark.conf.get(key, None) for key in settings or {}}
+    for key, value in (settings or {}).items():
+        spark.conf.set(key, value)
+    frame = spark.sql(query)
+    try:
+        rows = [list(map(str, row)) for row in frame.collect()]
+    except Exception as error:
+        rows = f"{type(error).__name__}: {error}"[:2000]
+    plan = frame._jdf.queryExecution().executedPlan().toString().partition("== Initial Plan ==")[0]
+    explained = spark._jvm.PythonSQLUtils.explainString(frame._jdf.queryExecution(), "extended")
+    results[name] = {"rows": rows, "plan": plan, "explained": explained}
+    for key, value in previous.items():
+        spark.conf.unset(key) if value is None else spark.conf.set(key, value)
+
+
+if not Path(directory, "plain").exists():
+    numbers = spark.range(1000, numPartitions=2).selectExpr("id", "id % 7 AS k", "date_add(DATE '2026-01-01', int(id)) AS day")
+    numbers.write.parquet(f"{directory}/plain")
+    numbers.write.parquet(f"{bucket}/plain")
+    numbers.write.format("delta").save(f"{directory}/delta")
+    # Paraguay has stayed at UTC-3 since October 2024, and British Columbia at UTC-7 since March 2026. Berlin needs the rule for all years.
+    instants = "explode(array(TIMESTAMP '2025-07-01 03:30:00', TIMESTAMP '2026-12-01 07:30:00', TIMESTAMP '2150-07-01 22:30:00')) AS at"
+    write("instants", f"SELECT {instants}")
+    numbers.writeTo("ice.shop.numbers").create()
+    spark.sql(f"SELECT {instants}").writeTo("ice.shop.instants").create()
+    old = "SELECT explode(array(DATE '0001-01-01', DATE '1500-03-01', DATE '2026-01-01')) AS day, TIMESTAMP '1500-03-01 12:00:00' AS at"
+    write("legacy", f"SELECT *, 1 AS n, array(day) AS days FROM ({old})", LEGACY)
+    write("gregorian", old)
+    write("floats", "SELECT explode(array(-0.0D, 0.0D, double('NaN'), 1.0D, NULL)) AS x")
+    write("bytes", "SELECT explode(array(X'FF', X'FE', X'41')) AS b")
+    write("latin", f"SELECT string(b) AS s FROM {table('bytes')}")
+    Path(directory, "latin.txt").write_bytes(b"\xff\n\xfe\nA\n")
+
+run("parquet", GROUPED.format(table("plain")))
+run("join", f"SELECT /*+ MERGE(a) */ count(*), sum(a.k * b.id) FROM {table('plain')} a JOIN {table('plain')} b USING (id)")
+run("s3", GROUPED.format(f"parquet.`{bucket}/plain`"))
+run("iceberg", GROUPED.format("ice.shop.numbers"))
+run("delta", GROUPED.format(f"delta.`{directory}/delta`"))
+run("converted delta", GROUPED.format(f"delta.`{directory}/delta`"), {"spark.comet.convert.parquet.enabled": "true"})
+run("uploaded", f"SELECT sum(id) FROM parquet.`{Path.cwd()}/ids.parquet`")
+run("gregorian dates", f"SELECT string(day), unix_micros(at) FROM {table('gregorian')} ORDER BY day")
+run("legacy dates", f"SELECT string(day), unix_micros(at) FROM {table('legacy')} ORDER BY day")
+run("legacy filter", f"SELECT n FROM {table('legacy')} WHERE day = DATE '1500-03-01'")
+run("legacy array", f"SELECT unix_date(days[0]) FROM {table('legacy')}")
+run("legacy subquery", f"SELECT unix_date((SELECT min(day) FROM {table('legacy')}))")
+run("legacy file without dates", f"SELECT sum(n) FROM {table('legacy')}")
+run("foreign dates", f"SELECT unix_date(day) FROM {table('foreign.parquet')}")
+run("foreign legacy dates", f"SELECT unix_date(day) FROM {table('foreign.parquet')}", {"spark.sql.parquet.datetimeRebaseModeInRead": "LEGACY"})
+LOCAL_TIMES = "SELECT hour(at), string(date(at)), count(*) FROM {} GROUP BY ALL ORDER BY ALL"
+for zone in ("UTC", "America/Asuncion", "America/Vancouver", "Europe/Berlin"):
+    run(zone, LOCAL_TIMES.format(table("instants")), {"spark.sql.session.timeZone": zone})
+run("iceberg in Berlin", LOCAL_TIMES.format("ice.shop.instants"), {"spark.sql.session.timeZone": "Europe/Berlin"})
+run("dates in Berlin", GROUPED.format(table("plain")), {"spark.sql.session.timeZone": "Europe/Berlin"})
+run("named zone", f"SELECT unix_micros(from_utc_timestamp(at, 'Europe/Berlin')) FROM {table('instants')}")
+run("signed zeros", f"SELECT x = 0.0D, x < 0.0D, x > 1e308D, x IN (0.0D, 5.0D), array_contains(array(x), 0.0D) FROM {table('floats')}")
+run("grouped zeros", f"SELECT x, count(*) FROM {table('floats')} GROUP BY x ORDER BY x")
+run("cast bytes", f"SELECT hex(string(b)) FROM {table('bytes')}")
+run("latin text", f"SELECT hex(value) FROM (SELECT DISTINCT value FROM text.`{directory}/latin.txt`) ORDER BY 1")
+run("latin parquet", f"SELECT hex(s) FROM {table('latin')}")
+
+has_comet = spark._jvm.java.lang.ClassLoader.getSystemResource("org/apache/spark/CometPlugin.class") is not None
+executor = spark.sparkContext.parallelize([0], 1).map(lambda _: Path(f"/proc/{os.getppid()}/environ").read_text()).first()
+print(json.dumps({"queries": results, "driver_has_comet": has_comet, "executor_has_comet": "native-engine.jar" in executor}))

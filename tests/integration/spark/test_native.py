@@ -1,0 +1,141 @@
+"""The native engine, installed by the role's tasks. Each driver takes all cores of its worker, so its executor runs on the other worker."""
+
+import contextlib
+import datetime
+import json
+import os
+import subprocess
+
+import pytest
+from data_servers import NO_METADATA, block, recipes, seaweedfs
+from helper_files import HELPERS
+from local_path_jobs import OPTIONS, submit
+from s3_jobs import client_environment, install
+from unshared_cluster import UnsharedCluster
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_config
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from sparkd.config import files
+from sparkd.up import free_ports
+
+pytestmark = pytest.mark.gate
+CORES = 2
+NATIVE_QUERIES = {
+    *("parquet", "join", "s3", "iceberg", "converted delta", "gregorian dates", "legacy file without dates", "foreign dates"),
+    *("UTC", "dates in Berlin", "signed zeros", "grouped zeros"),
+}
+#: The first attempt is killed after its appends. The two cached inputs have equal rows, so only their files distinguish the appends.
+APPENDS = """
+import os, signal, sys
+from pyspark.sql import SparkSession
+
+base = sys.argv[1]
+attempt = os.environ["SPARKD_ATTEMPT"]
+spark = SparkSession.builder.config("spark.sql.shuffle.partitions", "2").getOrCreate()
+for name in "12":
+    spark.range(1000, numPartitions=2).write.parquet(f"{base}/input-{name}", mode="ignore")
+rows = spark.read.parquet(f"{base}/input-1").distinct()
+assert "CometHashAggregate" in rows._jdf.queryExecution().executedPlan().toString()
+rows.write.parquet(f"{base}/repeated", mode="append")
+spark.read.parquet(f"{base}/input-{attempt}").cache().write.parquet(f"{base}/consumed", mode="append")
+if attempt == "1":
+    os.kill(os.getpid(), signal.SIGKILL)
+"""
+
+
+@pytest.fixture(scope="module")
+def home(tmp_path_factory):
+    root = tmp_path_factory.mktemp("native")
+    with seaweedfs(root) as s3:
+        yield install(root, recipes(["S3"], s3) | {"spark_version": "4.1.4", "spark_connectors": ["s3", "delta", "iceberg", "comet"]})
+
+
+@contextlib.contextmanager
+def running_cluster(directory, home, properties=None):
+    defaults = files.properties((home.parent / "conf/spark-defaults.conf").read_text())
+    defaults = {key: value for key, value in defaults.items() if key.startswith("spark.hadoop.")} | (properties or {})
+    environ = {**os.environ, **NO_METADATA, "SPARK_HOME": str(home)}
+    with UnsharedCluster(directory, masters=1, workers=2, cores=CORES, recovery="none", environ=environ, properties=defaults) as cluster:
+        yield cluster
+
+
+def run(cluster, program, *arguments):
+    """Run a job, and return the last line of its output."""
+    return "".join(submit(cluster, {"main.py": program}, "--cores", str(CORES), *arguments).stdout.splitlines()[-1:])
+
+
+def test_native_and_ordinary_jobs_have_the_same_results(tmp_path, home):
+    import pyarrow
+    from pyarrow.parquet import write_table
+
+    program = (HELPERS / "native_job.py").read_text()
+    with running_cluster(tmp_path, home) as cluster:
+        write_table(pyarrow.table({"id": range(100)}), cluster.laptop / "ids.parquet")
+        write_table(pyarrow.table({"day": [datetime.date(1500, 3, 11)]}), cluster.shared / "foreign.parquet")
+        arguments = ("--", cluster.shared, "s3a://lake/data")
+        ordinary = json.loads(run(cluster, program, "--executor-memory", "1g", *arguments))
+        native = json.loads(run(cluster, program, "--native", *arguments))
+        assert sorted(driver.get("native", False) for driver in cluster.client().drivers()) == [False, True]
+    (tmp_path / "native.json").write_text(json.dumps([ordinary, native]))
+
+    assert [(job["driver_has_comet"], job["executor_has_comet"]) for job in (ordinary, native)] == [(False, False), (True, True)]
+    expected = {name: query["rows"] for name, query in ordinary["queries"].items()}
+    actual = {name: query["rows"] for name, query in native["queries"].items()}
+    assert all(isinstance(rows, list) and rows for rows in expected.values()), expected
+    assert [row[0] for row in expected["legacy dates"]] == ["0001-01-01", "1500-03-01", "2026-01-01"]
+    assert expected["foreign dates"] != expected["foreign legacy dates"]
+    assert expected.pop("latin parquet") == [["FF"], ["FE"], ["41"]]
+    assert "UTF-8" in actual.pop("latin parquet")
+    assert actual == expected
+    assert {name for name in actual if "Comet" in native["queries"][name]["plan"]} == NATIVE_QUERIES
+    assert "may have dates of the legacy calendar" in native["queries"]["legacy filter"]["explained"]
+
+
+def test_a_retried_native_append_has_each_row_once(tmp_path, home):
+    from pyarrow.dataset import dataset
+
+    with running_cluster(tmp_path, home) as cluster:
+        run(cluster, APPENDS, "--native", "--retries", "1", "--", cluster.shared)
+        (driver,) = cluster.client().drivers()
+
+    tables = {name: sorted(dataset(cluster.shared / name).to_table()["id"].to_pylist()) for name in ("repeated", "consumed")}
+    assert driver["attempt"] == 2
+    assert tables == {"repeated": list(range(1000)), "consumed": sorted([*range(1000)] * 2)}
+
+
+@pytest.mark.parametrize("has_service", [False, True], ids=["executors", "shuffle service"])
+def test_a_native_job_spills_and_recomputes_lost_shuffle_files(tmp_path, home, has_service):
+    rows = 3_000_000
+    options = ["--native", "--conf", "spark.memory.offHeap.size=96m"]
+    service = written(spark_config.shuffle_service_properties({"spark_shuffle_port": free_ports(1)[0]}, separate_users=False))
+    environ = {**os.environ, "SPARK_HOME": str(home)}
+    if has_service:
+        options += [word for key, value in service.items() for word in ("--conf", f"{key}={value}")]
+    shape = {"masters": 1, "workers": 1, "cores": 2 * CORES, "recovery": "none"}  # Two workers cannot share the service's port.
+    with UnsharedCluster(tmp_path, **shape, environ=environ, properties=service if has_service else {}) as cluster:
+        report = json.loads(run(cluster, (HELPERS / "native_shuffle_job.py").read_text(), *options, "--", cluster.shared))
+
+    half = rows // 2
+    assert report["first"] == report["second"] == [rows, rows * (rows - 1) // 2, half * (half + 1)]
+    assert report["spilled"] > 0
+    assert report["deleted"] > 0
+    assert any("FetchFailedException" in reason for reason in report["failures"]), report["failures"]
+    assert "sparkd-lost-hos" in report["threads"], "the engine must not replace sparkd's executor plugins"
+    assert report["libraries"] == [f"{home}/extra-jars/libcomet.so"]
+
+
+def test_the_recipe_for_client_mode(tmp_path, home):
+    (tmp_path / "report.py").write_text(APPENDS)
+    environ = client_environment(home) | {"SPARKD_ATTEMPT": "2", "PATH": f"{home}/bin:{os.environ['PATH']}"}
+    command = block("Client mode", "sh", page="native-engine.md").replace("report.py", '"$@" report.py .')
+
+    def submit_with(*options):
+        with running_cluster(tmp_path / str(len(options)), home) as cluster:
+            words = ["sh", "-c", command, "sh", "--master", cluster.master_url, "--conf", "spark.eventLog.enabled=false", *OPTIONS]
+            return subprocess.run([*words, *options], cwd=tmp_path, env=environ, capture_output=True, text=True, timeout=600)
+
+    done = submit_with("--total-executor-cores", "1")
+    assert done.returncode == 0, done.stdout[-3000:] + done.stderr[-3000:]
+    encrypted = submit_with("--conf", "spark.io.encryption.enabled=true", "--conf", "spark.authenticate=false")
+    assert encrypted.returncode == 1
+    assert "cannot run with spark.io.encryption.enabled=true" in encrypted.stdout + encrypted.stderr
