@@ -257,6 +257,10 @@ connectors: tools-check-java-connectors ## Test S3, Iceberg, Delta Lake, Kafka a
 dead-host: tools-check ## Test the recipes for streams and scheduled jobs on a new secure lab that loses a host for good (needs root)
 	@$(stage) "Dead host-" pytest -v -s tests/lab/faults/test_dead_host.py
 
+.PHONY: native-engine
+native-engine: tools-check ## Test a native job through a spill and the loss of a host on a new lab with separate users (needs root)
+	@$(stage) "Native engine-" pytest -v -s tests/lab/faults/test_native.py
+
 RUNS := 1
 
 .PHONY: host-loss

@@ -430,6 +430,15 @@ def read_text(path: str) -> str:
         return ""
 
 
+def cpu_flags() -> list[str]:
+    """Return the instruction set extensions of the first processor, or an empty list if the kernel lists none."""
+    for line in read_text("/proc/cpuinfo").splitlines():
+        name, _, value = line.partition(":")
+        if name.strip() in ("flags", "Features"):
+            return value.split()
+    return []
+
+
 def gather_facts(module: AnsibleModule) -> dict[str, Any]:
     """Return the Ansible facts that the roles use, under the same names as in Ansible's `setup` module.
 
@@ -462,6 +471,7 @@ def measure(wanted: ProbeArguments) -> HostFacts:
         "java": java_release(wanted["java_home"]),
         "sparkd_python": python_version(wanted["sparkd_python"]),
         "machine": platform.machine(),
+        "cpu_flags": cpu_flags(),
         "daemons": daemons,
         "sparkd_releases": {unit: release_probe.running_release(unit, arguments) for unit, arguments in command_lines.items()},
         "foreign": foreign_probe.probe(wanted["foreign"]),

@@ -55,5 +55,6 @@ def version_problem(version: str, installed: Collection[str]) -> str:
         fix = f"Pass --spark-version {usable[-1]}, or submit with a client of that version."
     else:
         newest = SPARK_VERSIONS[-1]
-        fix = f"Add a release of Spark {newest} to spark_extra_versions and {CONNECTOR} to spark_connectors, and pass --spark-version {newest}."
+        fix = f"Add a release of Spark {newest} to spark_extra_versions and {CONNECTOR} to spark_connectors. "
+        fix += f"Then pass --spark-version {newest}."
     return f"The native engine has no build for Spark {version}. {fix}"

@@ -10,9 +10,12 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import spark_extras
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import connectors
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
+from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_dict
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import native_engine
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import CONNECTORS
 
 VARIABLE = "spark_connectors"
@@ -20,6 +23,11 @@ S3_VARIABLES = tuple(f"spark_s3_{name}" for name in ("endpoint", "region", "acce
 ADD_S3 = f"add s3 to {VARIABLE}, and write the location as s3a://BUCKET/PATH."
 #: Matches the names that java.net.URI accepts as a host. Hadoop finds no bucket in other URLs.
 _USABLE_BUCKET = re.compile(r"[a-z0-9-]+|([a-z0-9-]+\.)+[a-z][a-z0-9-]*", re.IGNORECASE)
+#: The processors for which Comet is compiled, and their extensions as /proc/cpuinfo names them.
+_NATIVE_PROCESSORS = {
+    "x86_64": ("x86-64-v3", ("abm", "avx", "avx2", "bmi1", "bmi2", "f16c", "fma", "movbe", "xsave")),
+    "aarch64": ("Neoverse N1", ("asimddp", "asimdrdm", "atomics", "crc32", "fphp", "lrcpc")),
+}
 _LISTS = (VARIABLE, "spark_extra_versions", "spark_s3_locations", "spark_maven_repositories")
 
 
@@ -45,6 +53,7 @@ def check(inventory: Inventory) -> Iterator[Problem]:
     ]
     for entry in wanted:
         yield from _check_releases(inventory, values, entry, versions)
+    yield from _check_native_engine(inventory, values, wanted)
     if "s3" in wanted:
         yield from _check_s3_locations(values, hosts)
         yield from _check_s3_endpoint(values, hosts)
@@ -52,6 +61,38 @@ def check(inventory: Inventory) -> Iterator[Problem]:
         yield from _check_conditional_writes(values, versions, hosts)
     else:
         yield from _without_s3(inventory, hosts)
+
+
+def _check_native_engine(inventory: Inventory, values: Mapping[str, Any], wanted: Sequence[str]) -> Iterator[Problem]:
+    hosts = tuple(inventory.spark_hosts())
+    if native_engine.CONNECTOR in wanted and values.get("spark_daemons") == "apache":
+        yield Problem(
+            hosts, VARIABLE, native_engine.CONNECTOR, "The native engine needs sparkd.", "remove it, or set spark_daemons: sparkd."
+        )
+    for host in inventory.members("spark_connect"):
+        is_native = native_engine.is_selected(written(as_dict(inventory.get(host, "spark_connect_properties")) or {}))
+        if is_native and native_engine.CONNECTOR not in connectors.of_version(values):
+            fix = f"add {native_engine.CONNECTOR} to {VARIABLE}, and set spark_version to a release of {native_engine.SPARK_VERSIONS[-1]}."
+            yield Problem((host,), "spark_connect_properties", native_engine.PROPERTY, "The server's Spark has no native engine.", fix)
+
+
+def runs_native_jobs(inventory: Inventory, host: str) -> bool:
+    """Return whether a host's processor must support the native engine."""
+    given = inventory.get(host, VARIABLE)
+    is_installed = isinstance(given, list) and native_engine.CONNECTOR in (str(entry).strip().lower() for entry in given)
+    return is_installed and host in (*inventory.members("spark_workers"), *inventory.members("spark_connect"))
+
+
+def evaluate_processors(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Problem]:
+    """Reject a processor on which the native engine would crash with an illegal instruction."""
+    for host, found in facts.items():
+        if not (needs[host]["native_engine"] and found and found["cpu_flags"] and found["machine"] in _NATIVE_PROCESSORS):
+            continue
+        level, required = _NATIVE_PROCESSORS[found["machine"]]
+        if missing := [flag for flag in required if flag not in found["cpu_flags"]]:
+            problem = f"The native engine needs a processor of the level {level}, but this host's processor lacks {', '.join(missing)}."
+            fix = f"give a virtual machine its host's processor type, use another host, or remove {native_engine.CONNECTOR}."
+            yield Problem((host,), VARIABLE, native_engine.CONNECTOR, problem, fix)
 
 
 def _check_repositories(urls: Sequence[object], hosts: tuple[str, ...]) -> Iterator[Problem]:

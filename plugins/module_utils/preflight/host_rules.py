@@ -127,6 +127,7 @@ def check(cluster: ProbedCluster, selected: SelectedLayout) -> list[Problem]:
         *port_ranges.evaluate(needs, cluster.facts),
         *connect.evaluate(needs, cluster.facts),
         *connectors.evaluate(needs, cluster.facts),
+        *connectors.evaluate_processors(needs, cluster.facts),
         *accounts.evaluate(needs, cluster.all_probes),
         *runtime_versions.evaluate(needs, cluster.all_probes),
         *layout.problems(selected.hosts, selected.addresses),

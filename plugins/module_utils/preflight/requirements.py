@@ -144,6 +144,7 @@ def _profile(inventory: Inventory, name: str) -> Profile:
         extra_versions=_extra_versions(host),
         connect=name in inventory.members("spark_connect"),
         s3_event_logs=connectors.unsupported(inventory, name, "spark_history_dir") if host.is_history else "",
+        native_engine=connectors.runs_native_jobs(inventory, name),
         accounts=accounts.request(inventory, name),
         shared_directories=accounts.shared_directories(inventory, name),
         foreign=foreign.request(inventory, name),

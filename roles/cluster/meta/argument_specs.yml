@@ -181,8 +181,8 @@ argument_specs:
         default: true
       spark_connectors:
         description: >-
-          Connectors for all applications, with their dependencies. An entry is s3, iceberg, delta, delta-connect, kafka, postgresql, or
-          Maven coordinates as GROUP:ARTIFACT:VERSION[:CLASSIFIER].
+          Connectors for all applications, with their dependencies. An entry is s3, iceberg, delta, delta-connect, comet, kafka, postgresql,
+          or Maven coordinates as GROUP:ARTIFACT:VERSION[:CLASSIFIER].
         type: list
         elements: str
         default: []

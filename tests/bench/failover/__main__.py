@@ -4,7 +4,8 @@
 
 Exits with code 1 if a row breaks, gives a wrong result, or has regressed since COMMIT. Unmet goals are only printed.
 The benchmark starts real ZooKeeper servers and masters, and stops them by PID.
-The rows of `--only workload` are simulated, and need neither Spark nor ZooKeeper. Whole jobs run only with `--only tpch`.
+The rows of `--only workload` are simulated, and need neither Spark nor ZooKeeper. Whole jobs run only with `--only tpch`,
+and the native engine only with `--only native`.
 """
 
 from __future__ import annotations
@@ -85,6 +86,7 @@ archive_rows = LazyModule("archive_rows")
 gpu_rows = LazyModule("gpu_rows")
 history_rows = LazyModule("history_rows")
 job_rows = LazyModule("job_rows")
+native_rows = LazyModule("native_rows")
 launcher_rows = LazyModule("launcher_rows")
 queue_rows = LazyModule("queue_rows")
 scale = LazyModule("scale")
@@ -627,6 +629,23 @@ def run_whole_jobs(bench: Bench, scratch: Path) -> None:
         bench.rows["tpch-etl"].failed = f"{type(error).__name__}: {first_line(error)}"
 
 
+def run_native_jobs(bench: Bench, scratch: Path) -> None:
+    """Add two rows for each job with the native engine: its time beside stock Spark's, and their ratio."""
+    if "native" not in bench.only.split(","):
+        return
+    for job, title in native_rows.TITLES.items():
+        bench.rows[f"native-{job}"] = Row(f"{title}, with --native", note=f"Spark {native_rows.SPARK_VERSION}, same cores and memory")
+        bench.rows[f"native-{job}-ratio"] = Row("- relative to stock Spark", "times", median_bound=0.45 if job == "tpch" else None)
+    try:
+        for job, seconds in native_rows.measure(scratch, print_line):
+            bench.rows[f"native-{job}"].apache.append(seconds["stock"])
+            bench.rows[f"native-{job}"].sparkd.append(seconds["native"])
+            bench.rows[f"native-{job}-ratio"].sparkd.append(seconds["native"] / seconds["stock"])
+    except Exception as error:
+        print(error, file=sys.stderr)
+        bench.rows["native-tpch"].failed = f"{type(error).__name__}: {first_line(error)}"
+
+
 def run_scale(bench: Bench, rows: dict[str, Row | None], scratch: Path) -> None:
     """Kill the leader of a large cluster three times, and add one value per failover to each scale row."""
     if not any(row for key, row in rows.items() if key.startswith("scale-")):
@@ -663,6 +682,7 @@ def run_rows(bench: Bench, scratch: Path) -> None:
         run_beside(bench, (rows["secure-shuffle"],), security_rows.shuffle, security_rows.AUTH, scratch)
     run_archive(bench, scratch / "archive")
     run_whole_jobs(bench, scratch / "tpch")
+    run_native_jobs(bench, scratch / "native")
     run_sparkd(bench, rows, scratch)
     bench.workloads = run_workloads(bench)
     run_longest_events(bench)

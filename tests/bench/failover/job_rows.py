@@ -11,7 +11,7 @@ import json
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -88,26 +88,31 @@ class Jobs:
     def _rows(self, query: str) -> str:
         return json.dumps(self._duckdb.sql(query).fetchall(), default=str)
 
-    def run(self, job: str, variant: Variant) -> Run:
-        """Run a job. Raises AssertionError if the job fails or its result is wrong."""
-        output = self._directory / "output"
+    def submit(self, program: Sequence[Path | str], variant: Variant) -> tuple[Run, str]:
+        """Run a program with its arguments, and also return its output. Raises AssertionError if the program fails."""
         executors = self._directory / "executors.json"
         executors.unlink(missing_ok=True)
         settings = self._directory / "job.conf"
         settings.write_text(spark_properties({**variant.properties, "spark.driver.host": "127.0.0.1"}))
-        program = [PROGRAMS / "etl.py", self._tables, output] if job == "etl" else [PROGRAMS / "queries.py", self._tables, *QUERIES[job]]
         command = [f"{variant.environ['SPARK_HOME']}/bin/spark-submit", "--properties-file", settings, *program]
         time.sleep(2)  # The previous job's executors are still exiting.
         began = time.monotonic()
         done = subprocess.run(command, env=variant.environ, cwd=self._directory, capture_output=True, text=True, timeout=TIMEOUT_S)
         seconds = time.monotonic() - began
-        assert done.returncode == 0, f"{job} failed\n{done.stdout[-2000:]}{done.stderr[-2000:]}"
+        assert done.returncode == 0, f"{program[0]} failed\n{done.stdout[-2000:]}{done.stderr[-2000:]}"
+        return Run(seconds, json.loads(executors.read_text())), done.stdout
+
+    def run(self, job: str, variant: Variant) -> Run:
+        """Run a job. Raises AssertionError if the job fails or its result is wrong."""
+        output = self._directory / "output"
+        program = [PROGRAMS / "etl.py", self._tables, output] if job == "etl" else [PROGRAMS / "queries.py", self._tables, *QUERIES[job]]
+        run, printed = self.submit(program, variant)
         if job == "etl":
             self._duckdb.read_parquet(f"{output}/*.parquet").create_view("written")
             assert self._rows(CHECKSUM.format("written")) == self._joined, "etl.py wrote other rows than DuckDB's join"
         else:
-            assert done.stdout.splitlines() == list(map(self._rows, QUERIES[job])), f"{job}: other rows than DuckDB's\n{done.stdout[:2000]}"
-        return Run(seconds, json.loads(executors.read_text()))
+            assert printed.splitlines() == list(map(self._rows, QUERIES[job])), f"{job}: other rows than DuckDB's\n{printed[:2000]}"
+        return run
 
 
 def recommended_settings() -> tuple[Capacity, dict[str, str]]:
@@ -123,9 +128,9 @@ def recommended_settings() -> tuple[Capacity, dict[str, str]]:
 
 
 @contextlib.contextmanager
-def stock_cluster(directory: Path, offer: Capacity, properties: Mapping[str, str]) -> Iterator[Variant]:
+def stock_cluster(directory: Path, source: Path, offer: Capacity, properties: Mapping[str, str]) -> Iterator[Variant]:
     """Run Apache's daemons."""
-    environ = linked_home(home_of("4.3"), directory / "home")
+    environ = linked_home(source, directory / "home")
     jars = directory / "home/jars"
     with (
         Ensemble(jars, directory / "ensemble", size=1) as ensemble,
@@ -135,9 +140,9 @@ def stock_cluster(directory: Path, offer: Capacity, properties: Mapping[str, str
 
 
 @contextlib.contextmanager
-def recommended_cluster(directory: Path, offer: Capacity, properties: Mapping[str, str]) -> Iterator[Variant]:
+def recommended_cluster(directory: Path, source: Path, offer: Capacity, properties: Mapping[str, str]) -> Iterator[Variant]:
     """Run a secure sparkd with the shuffle service and the class data archive."""
-    environ = add_archive(linked_home(home_of("4.3"), directory / "home"))
+    environ = add_archive(linked_home(source, directory / "home"))
     conf = Path(environ["SPARK_HOME"]) / "conf"
     (conf / spark_config.JAVA_OPTS_FILE).write_text(spark_config.JAVA_OPTS)
     # The archive applies only if the worker and the clients have the same configuration directory.
@@ -167,8 +172,8 @@ def rounds(scratch: Path, count: int, report: Callable[[str], None]) -> Iterator
     jobs = Jobs(scratch)
     offer, properties = recommended_settings()
     with (
-        stock_cluster(scratch / "stock", offer, {key: properties[key] for key in SIZE_PROPERTIES}) as stock,
-        recommended_cluster(scratch / "recommended", offer, properties) as sparkd,
+        stock_cluster(scratch / "stock", home_of("4.3"), offer, {key: properties[key] for key in SIZE_PROPERTIES}) as stock,
+        recommended_cluster(scratch / "recommended", home_of("4.3"), offer, properties) as sparkd,
     ):
         variants = {"stock": stock, "recommended": sparkd}
         # The first job starts the shuffle service, and loads Spark's jars into the page cache.

@@ -1,4 +1,5 @@
 """native_job.py DIRECTORY BUCKET_URL: print each query's rows and final plan as JSON. The first run writes the tables."""
+# ruff: noqa: S608
 
 import json
 import os
@@ -77,7 +78,11 @@ run("legacy array", f"SELECT unix_date(days[0]) FROM {table('legacy')}")
 run("legacy subquery", f"SELECT unix_date((SELECT min(day) FROM {table('legacy')}))")
 run("legacy file without dates", f"SELECT sum(n) FROM {table('legacy')}")
 run("foreign dates", f"SELECT unix_date(day) FROM {table('foreign.parquet')}")
-run("foreign legacy dates", f"SELECT unix_date(day) FROM {table('foreign.parquet')}", {"spark.sql.parquet.datetimeRebaseModeInRead": "LEGACY"})
+run(
+    "foreign legacy dates",
+    f"SELECT unix_date(day) FROM {table('foreign.parquet')}",
+    {"spark.sql.parquet.datetimeRebaseModeInRead": "LEGACY"},
+)
 LOCAL_TIMES = "SELECT hour(at), string(date(at)), count(*) FROM {} GROUP BY ALL ORDER BY ALL"
 for zone in ("UTC", "America/Asuncion", "America/Vancouver", "Europe/Berlin"):
     run(zone, LOCAL_TIMES.format(table("instants")), {"spark.sql.session.timeZone": zone})

@@ -105,21 +105,19 @@ def test_a_retried_native_append_has_each_row_once(tmp_path, home):
 
 @pytest.mark.parametrize("has_service", [False, True], ids=["executors", "shuffle service"])
 def test_a_native_job_spills_and_recomputes_lost_shuffle_files(tmp_path, home, has_service):
-    rows = 3_000_000
-    options = ["--native", "--conf", "spark.memory.offHeap.size=96m"]
+    options = ["--native", "--conf", "spark.memory.offHeap.size=64m", "--total-executor-cores", "1"]
     service = written(spark_config.shuffle_service_properties({"spark_shuffle_port": free_ports(1)[0]}, separate_users=False))
     environ = {**os.environ, "SPARK_HOME": str(home)}
     if has_service:
         options += [word for key, value in service.items() for word in ("--conf", f"{key}={value}")]
     shape = {"masters": 1, "workers": 1, "cores": 2 * CORES, "recovery": "none"}  # Two workers cannot share the service's port.
     with UnsharedCluster(tmp_path, **shape, environ=environ, properties=service if has_service else {}) as cluster:
-        report = json.loads(run(cluster, (HELPERS / "native_shuffle_job.py").read_text(), *options, "--", cluster.shared))
+        run(cluster, (HELPERS / "native_shuffle_job.py").read_text(), *options, "--", cluster.shared, "delete")
 
-    half = rows // 2
-    assert report["first"] == report["second"] == [rows, rows * (rows - 1) // 2, half * (half + 1)]
-    assert report["spilled"] > 0
-    assert report["deleted"] > 0
-    assert any("FetchFailedException" in reason for reason in report["failures"]), report["failures"]
+    report = json.loads((cluster.shared / "report.json").read_text())
+    assert report["is_sorted"] and report["has_each_row_once"] and report["has_native_shuffle"]
+    assert report["native_spills"] > 0
+    assert "FetchFailedException" in report["failures"]
     assert "sparkd-lost-hos" in report["threads"], "the engine must not replace sparkd's executor plugins"
     assert report["libraries"] == [f"{home}/extra-jars/libcomet.so"]
 

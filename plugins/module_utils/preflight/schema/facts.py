@@ -214,6 +214,7 @@ class HostFacts(TypedDict):
     java: str
     sparkd_python: str
     machine: str
+    cpu_flags: list[str]
     daemons: dict[str, str]  # The daemon implementation of each running unit.
     sparkd_releases: dict[str, str]  # The release of each running unit's sparkd, or an empty string.
     foreign: ForeignFacts

@@ -187,6 +187,7 @@ class Profile(TypedDict):
     extra_versions: list[str]
     connect: bool
     s3_event_logs: str
+    native_engine: bool
     accounts: dict[str, WantedAccount]
     shared_directories: list[str]
     foreign: ForeignRequest

@@ -1,0 +1,101 @@
+"""The leader admits a native job only if no daemon would ignore the option, and divides the job's computed memory."""
+
+from dataclasses import replace
+
+import pytest
+from master_harness import MasterHarness, engine_of
+
+from sparkd.config.precedence import inherit
+from sparkd.coordination.api import MasterAddress
+from sparkd.core import computed_executors, features, memory_limits, sizes
+from sparkd.core.events import WorkerRegistered
+from sparkd.core.values import WorkerInfo
+from sparkd.http.descriptions import BadDescription, parse_description
+from sparkd.shared import native_engine
+
+NATIVE = {native_engine.PROPERTY: "true"}
+JOB = parse_description({"kind": "python", "resource": "/job.py", "native": True})
+WORKER = WorkerInfo("w", "host-1", 1, 1, 1, spark_lines=("4.1",), features=features.WORKER_FEATURES)
+OLD_MASTER_FEATURES = tuple(name for name in features.MASTER_FEATURES if name != features.NATIVE)
+
+
+def computed_defaults(cores=1, heap_mb=1747):
+    """Return the defaults of a cluster whose workers fit one executor exactly."""
+    executor = sizes.ProcessSize(cores, heap_mb, 685)
+    driver = sizes.ProcessSize(1, 1200, 400)
+    worker_mb = heap_mb + 685 + cores * memory_limits.PYTHON_MB
+    record = sizes.ComputedSizes(executor, driver, 6, cores, worker_mb, worker_mb, only_worker=False, has_limits=True)
+    unset = sizes.ProcessSize(0, 0, 0)
+    return {sizes.PROPERTY: str(record), **executor.changes(unset, "executor"), **driver.changes(unset, "driver")}
+
+
+@pytest.mark.parametrize(
+    ("worker", "version", "error"),
+    [
+        (WORKER, "", ""),
+        (replace(WORKER, spark_lines=("4.3", "4.1")), "4.1", ""),
+        (replace(WORKER, features=(), drained=True), "", ""),
+        (replace(WORKER, spark_lines=("4.3", "4.1")), "", "no build for Spark 4.3. Pass --spark-version 4.1"),
+        (replace(WORKER, spark_lines=("4.3",)), "", "Add a release of Spark 4.1 to spark_extra_versions"),
+        (replace(WORKER, features=features.of_worker(without=features.NATIVE)), "", "The worker on host-1 does not support --native"),
+        (replace(WORKER, standby_features={"old:7077": OLD_MASTER_FEATURES}), "", "old:7077 runs an older sparkd"),
+    ],
+)
+async def test_a_native_job_needs_suitable_workers(worker, version, error):
+    async with MasterHarness().in_use() as harness:
+        master = await harness.leading()
+        master.post(WorkerRegistered(worker))
+        answer = await master.submit(replace(JOB, spark_line=version))
+        assert answer.ok == (not error)
+        assert error in answer.message
+        assert (await master.submit(replace(JOB, properties={}))).ok
+
+
+async def test_an_older_standby_blocks_a_native_job(monkeypatch):
+    async with MasterHarness().in_use() as harness:
+        master = await harness.leading()
+        monkeypatch.setattr(engine_of(master), "masters", lambda: (MasterAddress("old", 7077, features=OLD_MASTER_FEATURES),))
+        assert "would ignore --native" in (await master.submit(JOB)).message
+
+
+def test_a_queued_native_job_waits_for_a_worker_with_the_feature():
+    assert features.required_of_worker(JOB) == features.NATIVE
+
+
+def test_a_command_cannot_be_native():
+    with pytest.raises(BadDescription, match="native"):
+        parse_description({"kind": "command", "argv": ["true"], "native": True})
+
+
+@pytest.mark.parametrize(("cores", "heap_mb"), [(1, 1747), (1, 1024), (1, 800), (4, 9001)])
+@pytest.mark.parametrize("settings", [{}, {"spark.cores.max": "2"}, {"spark.executor.cores": "1"}])
+def test_a_native_executor_has_the_limit_of_an_ordinary_executor(cores, heap_mb, settings):
+    defaults = computed_defaults(cores, heap_mb)
+    ordinary, native = (computed_executors.of(inherit(job, defaults).values, None, True) for job in (settings, settings | NATIVE))
+    assert computed_executors.size_of(native) == computed_executors.size_of(ordinary)
+    assert native.heap_mb >= sizes.MIN_HEAP_MB
+    assert native.off_heap_mb >= sizes.MIN_OFF_HEAP_MB
+    assert native.has_computed_heap
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ({}, ("1200m", "874m", "873m")),
+        ({"spark.executor.memory": "1g"}, ("1200m", "1g", "512m")),
+        ({"spark.executor.memory": "1747m"}, ("1200m", "1747m", "873m")),
+        ({"spark.master": "local[2]"}, ("600m", "1747m", "600m")),
+        ({"spark.master": "local[2]", "spark.driver.memory": "1g"}, ("1g", "1747m", "512m")),
+    ],
+)
+def test_only_a_computed_heap_is_divided(settings, expected):
+    properties = inherit(settings | NATIVE, computed_defaults()).values
+    assert tuple(properties[key] for key in ("spark.driver.memory", "spark.executor.memory", sizes.OFF_HEAP_SIZE)) == expected
+    assert properties[sizes.OFF_HEAP_ENABLED] == "true"
+
+
+def test_a_chosen_off_heap_size_is_kept_and_the_executor_still_fits():
+    defaults = computed_defaults()
+    executor = computed_executors.of(inherit({sizes.OFF_HEAP_SIZE: "300m"} | NATIVE, defaults).values, None, True)
+    assert executor.off_heap_mb == 300
+    assert computed_executors.size_of(executor).memory_mb <= sizes.ComputedSizes.parse(defaults[sizes.PROPERTY]).worker_mb
