@@ -51,7 +51,7 @@ if not Path(directory, "plain").exists():
     numbers.write.parquet(f"{directory}/plain")
     numbers.write.parquet(f"{bucket}/plain")
     numbers.write.format("delta").save(f"{directory}/delta")
-    # Paraguay has stayed at UTC-3 since October 2024, and British Columbia at UTC-7 since March 2026. Berlin needs the rule for all years.
+    # Paraguay has stayed at UTC-3 since October 2024, and British Columbia at UTC-7 since March 2026. Comet has no summer time in 2150.
     instants = "explode(array(TIMESTAMP '2025-07-01 03:30:00', TIMESTAMP '2026-12-01 07:30:00', TIMESTAMP '2150-07-01 22:30:00')) AS at"
     write("instants", f"SELECT {instants}")
     numbers.writeTo("ice.shop.numbers").create()

@@ -7,12 +7,16 @@ import os
 import subprocess
 
 import pytest
+from connect_servers import Processes, host_variables, render
 from data_servers import NO_METADATA, block, recipes, seaweedfs
 from helper_files import HELPERS
 from local_path_jobs import OPTIONS, submit
+from polling import until
 from s3_jobs import client_environment, install
+from spark_programs import MARGIN_S
 from unshared_cluster import UnsharedCluster
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import spark_config
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.property_text import written
 from sparkd.config import files
@@ -76,7 +80,6 @@ def test_native_and_ordinary_jobs_have_the_same_results(tmp_path, home):
         ordinary = json.loads(run(cluster, program, "--executor-memory", "1g", *arguments))
         native = json.loads(run(cluster, program, "--native", *arguments))
         assert sorted(driver.get("native", False) for driver in cluster.client().drivers()) == [False, True]
-    (tmp_path / "native.json").write_text(json.dumps([ordinary, native]))
 
     assert [(job["driver_has_comet"], job["executor_has_comet"]) for job in (ordinary, native)] == [(False, False), (True, True)]
     expected = {name: query["rows"] for name, query in ordinary["queries"].items()}
@@ -85,7 +88,7 @@ def test_native_and_ordinary_jobs_have_the_same_results(tmp_path, home):
     assert [row[0] for row in expected["legacy dates"]] == ["0001-01-01", "1500-03-01", "2026-01-01"]
     assert expected["foreign dates"] != expected["foreign legacy dates"]
     assert expected.pop("latin parquet") == [["FF"], ["FE"], ["41"]]
-    assert "UTF-8" in actual.pop("latin parquet")
+    assert "FAILED_READ_FILE" in actual.pop("latin parquet")
     assert actual == expected
     assert {name for name in actual if "Comet" in native["queries"][name]["plan"]} == NATIVE_QUERIES
     assert "may have dates of the legacy calendar" in native["queries"]["legacy filter"]["explained"]
@@ -137,3 +140,18 @@ def test_the_recipe_for_client_mode(tmp_path, home):
     encrypted = submit_with("--conf", "spark.io.encryption.enabled=true", "--conf", "spark.authenticate=false")
     assert encrypted.returncode == 1
     assert "cannot run with spark.io.encryption.enabled=true" in encrypted.stdout + encrypted.stderr
+
+
+def test_a_connect_server_with_the_property(tmp_path, home):
+    host = host_variables("a", secure=False) | {"spark_home": str(home), "spark_connect_queue": ""}
+    host["spark_connect_properties"] |= {"spark.ha.native": True}
+    url = f"sc://127.0.0.1:{host['spark_connect_port']}"
+    (tmp_path / "connect.sh").write_text(render("client/connect.sh.j2", cluster_connect_url=url, computed={"files": []}))
+    query = f"SELECT sum(id) FROM parquet.`{tmp_path}/shared/ids`"  # noqa: S608
+    with running_cluster(tmp_path, home) as cluster, Processes(home, tmp_path) as processes:
+        processes.server(host, {"spark.master": cluster.master_url, "spark.executor.memory": "512m", "spark.ui.enabled": "false"})
+        until(lambda: not probe.problem("127.0.0.1", host["spark_connect_port"]), MARGIN_S, processes.logs)
+        client = processes.client("client", tmp_path)
+        assert client.evaluate(f"spark.range(100, numPartitions=1).write.parquet('{cluster.shared}/ids')") is None
+        assert client.evaluate(f"spark.sql('{query}').first()[0]") == 4950
+        assert "CometNativeScan" in client.evaluate(f"spark.sql('EXPLAIN {query}').first()[0]")
