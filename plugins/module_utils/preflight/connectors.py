@@ -104,7 +104,7 @@ def _check_repositories(urls: Sequence[object], hosts: tuple[str, ...]) -> Itera
 def _check_releases(inventory: Inventory, values: Mapping[str, Any], entry: str, versions: list[str]) -> Iterator[Problem]:
     """Check that a connector has a release for each Spark version. The first of `versions` is spark_version."""
     lacking = [version for version in versions if entry not in connectors.of_version(values, version)]
-    if not lacking:
+    if not lacking or (entry == native_engine.CONNECTOR and lacking != versions):  # The leader rejects a native job for another version.
         return
     if entry in CONNECTORS:
         problem = f"This connector has no usable release for Spark {name_list(lacking)}."

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from pyspark.sql import SparkSession
 
-SORTED_ROWS = 2_000_000
+SORTED_ROWS = 1_000_000
 SHUFFLED_ROWS = 1200
 directory = Path(sys.argv[1])
 # Without adaptive execution, a second collect() runs the last stage again, which fetches the existing shuffle.
@@ -52,8 +52,9 @@ def describe_jvm():
 
 
 wide = stored("wide", spark.range(SORTED_ROWS, numPartitions=2).selectExpr("id", "md5(string(id)) AS text"))
-ranked = wide.selectExpr("id", "row_number() OVER (PARTITION BY id < 0 ORDER BY text) AS n").selectExpr("sum(id)", "sum(n)")
-report = {"is_sorted": list(ranked.collect()[0]) == [sum(range(SORTED_ROWS)), sum(range(SORTED_ROWS + 1))]}
+ranked = wide.selectExpr("*", "row_number() OVER (PARTITION BY id < 0 ORDER BY -id) AS n")
+ranked = ranked.selectExpr(f"count_if(id + n = {SORTED_ROWS} AND text = md5(string(id)))", "count(*)")
+report = {"is_sorted": list(ranked.collect()[0]) == [SORTED_ROWS, SORTED_ROWS]}
 report["native_spills"] = native_spills(plan_of(ranked))
 
 counted = stored("narrow", spark.range(SHUFFLED_ROWS, numPartitions=12)).groupBy("id").count()

@@ -41,7 +41,15 @@ def test_preflight_names_the_extensions_that_a_processor_lacks():
     assert "lacks avx2." in str(problem)
 
 
-@pytest.mark.parametrize(("variables", "count"), [({}, 0), ({"spark_daemons": "apache"}, 1), ({"spark_version": "4.3.0"}, 1)])
+@pytest.mark.parametrize(
+    ("variables", "count"),
+    [
+        ({}, 0),
+        ({"spark_daemons": "apache"}, 1),
+        ({"spark_version": "4.3.0"}, 1),
+        ({"spark_version": "4.3.0", "spark_extra_versions": ["4.1.4"]}, 0),
+    ],
+)
 def test_preflight_needs_sparkd_and_a_spark_with_a_build(variables, count):
     problems = list(preflight.check(inventory(everyone=COMET | variables)))
     assert [problem.warning for problem in problems] == [False] * count
