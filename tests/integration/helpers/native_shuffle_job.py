@@ -72,5 +72,5 @@ report["wait_s"] = time.monotonic() - began
 report["has_native_shuffle"] = "CometNativeShuffle" in plan_of(counted).toString()
 context._jsc.sc().listenerBus().waitUntilEmpty()
 stages = context._jsc.sc().statusStore().stageList(None, False, False, context._gateway.new_array(context._jvm.double, 0), None)
-report["failures"] = "\n".join(stages.apply(index).failureReason().toString()[:2000] for index in range(stages.size()))
+report["failures"] = "\n".join(stages.apply(index).failureReason().toString() for index in range(stages.size()))
 (directory / "report.json").write_text(json.dumps(report))
