@@ -58,6 +58,14 @@ async def test_an_older_standby_blocks_a_native_job(monkeypatch):
         assert "would ignore --native" in (await master.submit(JOB)).message
 
 
+async def test_a_completed_driver_is_still_native():
+    async with MasterHarness().in_use() as harness:
+        master = await harness.leading()
+        driver_id = (await master.submit(JOB)).id
+        await master.kill_driver(driver_id)
+        assert master.cluster().completed_drivers[driver_id].description.is_native
+
+
 def test_a_queued_native_job_waits_for_a_worker_with_the_feature():
     assert features.required_of_worker(JOB) == features.NATIVE
 
