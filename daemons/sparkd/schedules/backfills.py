@@ -90,10 +90,9 @@ def _failed_times(schedule: Schedule, text: str) -> Iterator[int]:
     for result in history.failures(schedule):
         first_s, last_s = result.first_s or result.scheduled_s, result.scheduled_s
         start_s, end_s = (max(first_s, period[0]), min(last_s, period[1])) if period else (first_s, last_s)
-        if result.first_s is not None and cron.next_after(expression, zone, first_s - 1) <= last_s:
-            yield from cron.between(expression, zone, start_s, end_s)
-        elif start_s <= last_s <= end_s:
-            yield last_s
+        # The ends of a missed range are no occurrences if the expression has changed since.
+        yield from (unix_s for unix_s in {first_s, last_s} if start_s <= unix_s <= end_s)
+        yield from cron.between(expression, zone, max(start_s, first_s + 1), min(end_s, last_s - 1))
 
 
 def _limited(times: Iterator[int]) -> list[int]:

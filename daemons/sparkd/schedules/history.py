@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from dataclasses import replace
 
 from ..core import measurements
@@ -22,14 +23,16 @@ def missed_before(schedule: Schedule, started_s: int) -> list[Result]:
     return _missed_between(schedule, schedule.cursor_s + 1, started_s - 1)
 
 
-def _missed_between(schedule: Schedule, start_s: int, end_s: int) -> list[Result]:
-    try:
-        first_s = cron.next_after(schedule.cron, schedule.time_zone, start_s - 1)
-        last_s = cron.latest_due(schedule.cron, schedule.time_zone, start_s - 1, end_s)
-    except cron.CronError:  # The schedule is blocked, and only its run can be recorded.
+def _missed_between(schedule: Schedule, start_s: int, end_s: int, known_s: tuple[int, ...] = ()) -> list[Result]:
+    """Return one entry for the occurrences and the times of `known_s` within a period, if there are any."""
+    times = [unix_s for unix_s in known_s if start_s <= unix_s <= end_s]
+    with contextlib.suppress(cron.CronError):  # The schedule is blocked, but its run must still be recorded.
+        newest_s = cron.latest_due(schedule.cron, schedule.time_zone, start_s - 1, end_s)
+        if newest_s is not None:
+            times += (cron.next_after(schedule.cron, schedule.time_zone, start_s - 1), newest_s)
+    if not times:
         return []
-    if last_s is None:
-        return []
+    first_s, last_s = min(times), max(times)
     return [Result(last_s, MISSED, first_s=first_s if first_s < last_s else None)]
 
 
@@ -45,13 +48,12 @@ def _split_at(schedule: Schedule, result: Result, scheduled_s: int) -> list[Resu
     """Give one time of a range of missed occurrences its own entry, so that a run for that time repairs only that entry."""
     if result.first_s is None or not result.first_s <= scheduled_s <= result.scheduled_s:
         return [result]
-    parts = [
-        *_missed_between(schedule, result.first_s, scheduled_s - 1),
-        *_missed_between(schedule, scheduled_s, scheduled_s),
-        *_missed_between(schedule, scheduled_s + 1, result.scheduled_s),
+    ends = (result.first_s, result.scheduled_s)  # These times are no occurrences if the expression has changed since.
+    return [
+        *_missed_between(schedule, result.first_s, scheduled_s - 1, ends),
+        *_missed_between(schedule, scheduled_s, scheduled_s, ends),
+        *_missed_between(schedule, scheduled_s + 1, result.scheduled_s, ends),
     ]
-    # After a change of the expression, the range may have no occurrence of the new expression.
-    return parts or [Result(result.scheduled_s, MISSED)]
 
 
 def add(schedule: Schedule, *added: Result) -> Schedule:

@@ -229,6 +229,21 @@ def test_failed_selects_the_failed_and_missed_days_of_a_range_once(world):
     assert failed_days(world) == [] and len(days(world)) == 10
 
 
+@pytest.mark.parametrize("expression", ["0 1 * * *", "0 3 * * *"])
+def test_a_new_expression_hides_no_missed_day(world, expression):
+    missed = ["2027-01-01", "2027-01-02", "2027-01-03"]
+    world.deploy()
+    drain(world, "02:00", 4)
+    world.set_clock("04:00", 4)
+    world.deploy(expression)
+    queue(world, failed=True)
+    drain(world, "04:00", 4, failing=missed)
+    assert sorted(set(days(world)[1:])) == sorted(set(failed_days(world))) == missed
+    queue(world, failed=True)
+    drain(world, "04:00", 4)
+    assert failed_days(world) == []
+
+
 def test_failed_warns_about_failures_that_the_history_has_dropped(world, monkeypatch):
     monkeypatch.setattr(history, "RECENT_RESULTS", 2)
     monkeypatch.setattr(history, "MAX_RESULTS", 6)
