@@ -100,7 +100,8 @@ def test_only_the_owner_passes_arguments(stopped_world):
     world.set_users(ADA, OLGA)
     world.start()
     world.deploy(user=ADA)
-    assert "Only ada" in rejection(lambda: queue(world, user=OLGA, arguments=["-c", "id"]), 403)
+    message = rejection(lambda: queue(world, user=OLGA, arguments=["-c", "id"]), 403)
+    assert message.startswith("Only ada") and "token" not in message
     queue(world, DECEMBER[0], user=ADA, arguments=["--quick"])
     queue(world, DECEMBER[1], user=OLGA)
     drain(world)
