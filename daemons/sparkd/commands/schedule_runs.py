@@ -100,6 +100,7 @@ def _start_single_run(args: argparse.Namespace, request_id: str, client: Client,
 def _wait(client: Client, args: argparse.Namespace, accepted: Row) -> int:
     """Print the result of each run of a request, and return 0 only if all runs have succeeded."""
     ended: dict[str, Row] = {}
+    reported_rejection = ""
     while True:
         row = client.schedule(args.name)
         runs = _runs_of(row, accepted)
@@ -109,6 +110,10 @@ def _wait(client: Client, args: argparse.Namespace, accepted: Row) -> int:
                 report(f"sparkd schedule: {len(ended)} of {accepted['count']}: {run['scheduled_time']} {run['state']} {run['driver_id']}")
         if not _is_queued(row, accepted) and not any(map(is_active, runs)):
             break
+        for problem in row["problems"]:
+            if problem["code"] == "schedule_rejected" and problem["message"] != reported_rejection:
+                reported_rejection = problem["message"]
+                report(f"sparkd schedule: warning: {problem['message']}; {problem['fix']}")
         time.sleep(POLL_S)
     if args.json:
         print_json({**accepted, "runs": list(ended.values())})
@@ -116,6 +121,7 @@ def _wait(client: Client, args: argparse.Namespace, accepted: Row) -> int:
     if succeeded == accepted["count"]:
         return 0
     if len(ended) < accepted["count"]:
-        report(f"sparkd schedule: There is no result for {count_runs(accepted['count'] - len(ended))}, which may have been cancelled.")
+        missing = count_runs(accepted["count"] - len(ended))
+        report(f"sparkd schedule: There is no result for {missing}, which may have been cancelled or dropped from the history.")
     report(f"sparkd schedule: {succeeded} of {count_runs(accepted['count'])} succeeded. See `sparkd schedule show {args.name}`.")
     return FAILED

@@ -5,13 +5,17 @@ import os
 import signal
 import threading
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 from polling import until
 from schedule_world import ADA, OLGA, rejection, time_of
 
+from sparkd.commands import schedule_runs
 from sparkd.coordination.api import MasterAddress
 from sparkd.core.features import BACKFILLS, MASTER_FEATURES
+from sparkd.core.scheduling.queues import QUEUE_PROPERTY
+from sparkd.core.values import Policy, Queue
 from sparkd.schedules import backfills, history
 
 DECEMBER = [f"2026-12-{day:02}" for day in range(1, 11)]
@@ -281,6 +285,22 @@ def test_wait_fails_after_a_cancellation(world, capsys):
     assert world.sparkd("schedule", "run", "nightly", "--for", TEN_DAYS, "--wait") == 1
     colleague.join()
     assert "no result for 10 runs" in capsys.readouterr().err
+
+
+def test_wait_reports_once_that_the_leader_rejects_the_queued_runs(stopped_world, monkeypatch, capsys):
+    world = stopped_world
+    world.policy = Policy(queues=(Queue("default"), Queue("etl")))
+    world.start()
+    world.deploy(properties={QUEUE_PROPERTY: "etl"})
+    queue(world, TEN_DAYS, "id")
+    world.policy = Policy(queues=(Queue("default"),))
+    world.fail_over()
+    world.at("01:00")
+    between_polls = [lambda: None, lambda: world.client().cancel_schedule_runs("nightly")]
+    monkeypatch.setattr(schedule_runs, "new_request_id", lambda: "id")
+    monkeypatch.setattr(schedule_runs, "time", SimpleNamespace(sleep=lambda _: between_polls.pop(0)()))
+    assert world.sparkd("schedule", "run", "nightly", "--for", TEN_DAYS, "--wait") == 1
+    assert capsys.readouterr().err.count("warning: the leader rejects the runs") == 1
 
 
 def test_a_signal_cancels_a_followed_run_that_is_still_queued(world):
