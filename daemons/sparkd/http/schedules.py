@@ -74,9 +74,12 @@ class ScheduleRoutes:
     def list(self, request: web.Request) -> Steps[web.Response]:
         """Respond with all visible schedules, without their runs."""
         statuses = yield from list_statuses(self._daemon, visible(self._cluster(), identity_of(request)))
-        rows = [dataclasses.asdict(dataclasses.replace(status, runs=())) for status in statuses]
-        for row in rows:
+        rows = []
+        for status in statuses:
+            row = dataclasses.asdict(dataclasses.replace(status, runs=()))
             del row["runs"]
+            rows.append(row)
+            yield  # Converting a schedule with many failures takes more than 1 ms.
         return json_response({"schedules": rows})
 
     def show(self, request: web.Request) -> web.Response:
