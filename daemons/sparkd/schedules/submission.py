@@ -12,7 +12,7 @@ from ..core import job_options
 from ..core.schedules import COMMIT_VARIABLE, Schedule
 from ..core.uploads import size_text
 from ..core.values import FROM_HOST_PROPERTY, Upload
-from ..shared.secret_keys import REDACTED, REDACTION_KEY, leading_arguments, redact_arguments, redact_settings
+from ..shared.secret_keys import ENV_FILE_PATTERN, REDACTED, REDACTION_KEY, leading_arguments, redact_arguments, redact_settings
 from . import placeholders
 
 #: All users who can read a schedule see its commit, so no other text is accepted as one.
@@ -135,6 +135,8 @@ def _properties(properties: Mapping[str, str], environment: Mapping[str, str]) -
     pattern = {REDACTION_KEY: properties.get(REDACTION_KEY, "")}
     for key in sorted(properties.keys() - {FROM_HOST_PROPERTY}):
         value = properties[key]
+        if (key, value) == (REDACTION_KEY, ENV_FILE_PATTERN):  # The user has not passed this property.
+            continue
         variable = key.removeprefix("spark.executorEnv.")
         if variable != key and environment.get(variable) == value:  # --env-file has set both, and the variable is listed already.
             continue

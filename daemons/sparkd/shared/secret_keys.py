@@ -13,6 +13,8 @@ from collections.abc import Iterable, Iterator, Mapping
 REDACTED = "(redacted)"
 #: Spark hides a setting in its web UIs and event logs if the pattern in this property matches the setting's name or value.
 REDACTION_KEY = "spark.redaction.regex"
+#: `sparkd submit --env-file` adds this pattern to that property.
+ENV_FILE_PATTERN = r"spark\.executorEnv\."
 
 #: Matches the keys that Spark redacts (spark.redaction.regex), except keys that name a file. Prefer is_secret, which is more precise.
 SECRET_KEY = re.compile(r"(?i)secret(?!File$)|password|token|access[.]?key")

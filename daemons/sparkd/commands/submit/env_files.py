@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from ...client.submit_defaults import Properties
 from ...shared import text_files
-from ...shared.secret_keys import REDACTION_KEY
+from ...shared.secret_keys import ENV_FILE_PATTERN, REDACTION_KEY
 from ..common import UsageError, report
 
 if TYPE_CHECKING:
@@ -136,6 +136,6 @@ def apply(paths: Sequence[str], overrides: Mapping[str, str], properties: Proper
     if values:
         added = {f"spark.executorEnv.{name}": value for name, value in values.items()}
         added = {key: value for key, value in added.items() if properties.sources.get(key) != "--conf"}
-        pattern = "|".join(filter(None, (r"spark\.executorEnv\.", properties.values.get(REDACTION_KEY))))
+        pattern = "|".join(filter(None, (ENV_FILE_PATTERN, properties.values.get(REDACTION_KEY))))
         properties.override(added | {REDACTION_KEY: pattern}, "--env-file")
     return {**values, **overrides}

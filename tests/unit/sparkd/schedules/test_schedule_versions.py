@@ -66,7 +66,8 @@ def test_an_update_prints_what_changes_without_the_secrets(world, project, capsy
     ):
         assert line in output
     assert (world.status() == before) == bool(dry_run)
-    assert "removed --env WAREHOUSE" in deploy(world, project, capsys, *dry_run)
+    output = deploy(world, project, capsys, *dry_run)
+    assert "removed --env WAREHOUSE" in output and "spark.redaction.regex" not in output
 
 
 def test_a_dry_run_uploads_nothing(world, project, capsys):
