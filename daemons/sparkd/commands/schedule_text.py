@@ -175,4 +175,4 @@ def _describe_change(change: Row) -> str:
 
 def describe_deletion(row: Row) -> list[str]:
     """Return the result of a deletion."""
-    return [f"The schedule {row['name']} was deleted. An active run continues."]
+    return [f"The schedule {row['name']} was deleted. Its queued runs do not start, but an active run continues."]
