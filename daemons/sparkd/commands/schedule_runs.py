@@ -9,7 +9,7 @@ from functools import partial
 
 from ..client.rest import Cancelled, Client, ClientError, Unsupported, new_request_id
 from .common import FAILED, UsageError, create_client, print_json, report
-from .schedule_text import Row, count_runs, is_active
+from .schedule_text import Row, format_run_count, is_active
 
 #: Seconds between two requests for the state of queued runs.
 POLL_S = 0.5
@@ -54,7 +54,7 @@ def _request(client: Client, args: argparse.Namespace, request_id: str) -> Row:
     if accepted["id"] and not _selects_several(args):
         report(f"sparkd schedule: Started {args.name} for {accepted['scheduled_time']}.")
     elif accepted["count"]:
-        runs = f"{count_runs(accepted['count'])} of {args.name}, starting with {accepted['scheduled_time']}"
+        runs = f"{format_run_count(accepted['count'])} of {args.name}, starting with {accepted['scheduled_time']}"
         report(f"sparkd schedule: Queued {runs}. To cancel, run: sparkd schedule cancel {args.name} --request {accepted['request']}")
     else:
         report(f"sparkd schedule: No run was queued, because {args.name} has no such failure without a queued or active run.")
@@ -121,7 +121,7 @@ def _wait(client: Client, args: argparse.Namespace, accepted: Row) -> int:
     if succeeded == accepted["count"]:
         return 0
     if len(ended) < accepted["count"]:
-        missing = count_runs(accepted["count"] - len(ended))
+        missing = format_run_count(accepted["count"] - len(ended))
         report(f"sparkd schedule: There is no result for {missing}, which may have been cancelled or dropped from the history.")
-    report(f"sparkd schedule: {succeeded} of {count_runs(accepted['count'])} succeeded. See `sparkd schedule show {args.name}`.")
+    report(f"sparkd schedule: {succeeded} of {format_run_count(accepted['count'])} succeeded. See `sparkd schedule show {args.name}`.")
     return FAILED

@@ -61,10 +61,10 @@ def _describe_backfill(name: str, backfill: Row) -> str:
     times = backfill["next_time"] if backfill["queued"] == 1 else f"{backfill['next_time']} to {backfill['last_time']}"
     progress = f"{backfill['started']} of {backfill['started'] + backfill['queued']} started"
     origin = f"request {backfill['request']} by {user_of(backfill['submitted_by']) or 'an unnamed client'}"
-    return f"the schedule {name} has {count_runs(backfill['queued'], 'queued ')} for {times} ({progress}, {origin})"
+    return f"the schedule {name} has {format_run_count(backfill['queued'], 'queued ')} for {times} ({progress}, {origin})"
 
 
-def count_runs(count: int, adjective: str = "") -> str:
+def format_run_count(count: int, adjective: str = "") -> str:
     """Return a text such as "1 run" or "3 queued runs"."""
     return f"{count} {adjective}run{'' if count == 1 else 's'}"
 
@@ -140,7 +140,7 @@ def describe_pause(row: Row) -> list[str]:
 
 def describe_cancellation(row: Row) -> list[str]:
     """Return the result of `sparkd schedule cancel`."""
-    return [f"Cancelled {count_runs(row['cancelled'], 'queued ')} of {row['name']}.", *_describe_active_runs(row)]
+    return [f"Cancelled {format_run_count(row['cancelled'], 'queued ')} of {row['name']}.", *_describe_active_runs(row)]
 
 
 def describe_resumption(row: Row) -> list[str]:

@@ -234,7 +234,7 @@ def _note_failures(schedule: Schedule, failures: list[Result], context: Context)
     return (f"the schedule {schedule.name} has no successful run for {', '.join(times)}{omitted}; {fix}",)
 
 
-def _queued_run(schedule: Schedule, context: Context) -> Result | None:
+def _unlaunched_occurrence(schedule: Schedule, context: Context) -> Result | None:
     """Return the occurrence whose driver waits for its first launch."""
     for result in schedule.results:
         if not result.state and not result.manual and context.cluster.drivers[result.driver_id].state is DriverState.SUBMITTED:
@@ -245,7 +245,7 @@ def _queued_run(schedule: Schedule, context: Context) -> Result | None:
 def _waiting_reason(schedule: Schedule, context: Context, wait: Wait | None) -> str:
     if wait:
         return wait.reason
-    queued = _queued_run(schedule, context)
+    queued = _unlaunched_occurrence(schedule, context)
     return f"{queued.driver_id} is queued: {context.cluster.waiting_reason(queued.driver_id)}" if queued else ""
 
 
@@ -307,7 +307,7 @@ def _check_python(schedule: Schedule, context: Context) -> Iterator[Problem]:
 
 
 def _check_delay(schedule: Schedule, context: Context, wait: Wait | None) -> Iterator[Problem]:
-    queued = _queued_run(schedule, context)
+    queued = _unlaunched_occurrence(schedule, context)
     oldest_s = queued.scheduled_s if queued else cron.next_after(schedule.cron, schedule.time_zone, schedule.cursor_s)
     if context.now_s - oldest_s >= LATE_S:
         reason = _waiting_reason(schedule, context, wait)
