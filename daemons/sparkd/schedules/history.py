@@ -68,6 +68,30 @@ def add(schedule: Schedule, *added: Result) -> Schedule:
     return replace(schedule, results=tuple(result for result in schedule.results if result in kept))
 
 
+def move_to_zone(schedule: Schedule, zone: str) -> Schedule:
+    """Return a schedule in another time zone, whose past and queued runs keep their dates and their times of day."""
+    if zone == schedule.time_zone:
+        return schedule
+
+    def move(unix_s: int) -> int:
+        return int(cron.local_time(schedule.time_zone, unix_s).replace(tzinfo=cron.load_zone(zone)).timestamp())
+
+    def move_result(result: Result) -> Result:
+        return replace(result, scheduled_s=move(result.scheduled_s), first_s=result.first_s and move(result.first_s))
+
+    try:
+        return replace(
+            schedule,
+            time_zone=zone,
+            results=tuple(map(move_result, schedule.results)),
+            outbox=tuple(map(move_result, schedule.outbox)),
+            forgotten_s=schedule.forgotten_s and move(schedule.forgotten_s),
+            backfills=tuple(replace(backfill, times_s=tuple(map(move, backfill.times_s))) for backfill in schedule.backfills),
+        )
+    except cron.CronError:  # A deployment replaces a zone that this leader does not have.
+        return schedule
+
+
 def update(schedule: Schedule, cluster: Cluster) -> Schedule:
     """Return a schedule with what the drivers of its active runs show."""
     results = tuple(result if result.state else _with_driver(result, cluster) for result in schedule.results)

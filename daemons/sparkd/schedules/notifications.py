@@ -15,7 +15,7 @@ from ..core.schedules import Result, Schedule, name_problem
 from ..core.states import DriverState
 from ..core.values import Json
 from ..shared.secret_keys import REDACTED, is_commonplace, is_redacted, leading_arguments, redact, redact_arguments, secrets_in
-from .history import MISSED
+from .history import MISSED, move_to_zone
 from .status import format_time
 
 #: The number of undelivered notifications that a schedule keeps. Older notifications are dropped.
@@ -57,7 +57,8 @@ def fill_outbox(stored: Schedule | None, changed: Schedule) -> Schedule:
     if stored is None or stored.results == changed.results:
         return changed
     failed = [result for result in changed.results if result.state not in ("", DriverState.FINISHED)]
-    added = [result for result in failed if not any(_includes(known, result) for known in stored.results)]
+    stored_results = move_to_zone(stored, changed.time_zone).results
+    added = [result for result in failed if not any(_includes(known, result) for known in stored_results)]
     return replace(changed, outbox=(*changed.outbox, *added)[-MAX_OUTBOX:])
 
 

@@ -162,22 +162,9 @@ def describe_change(previous: Schedule | None, changed: Schedule, status: Status
     if previous.backfills and not changed.backfills:
         next_time = format_time(previous, previous.backfills[0].times_s[0])
         warning = f"The queued runs from {next_time} on were cancelled, because they were queued before the block. {warning.strip()}"
-    warning = f"{_warn_about_moved_failures(previous, changed)} {warning.strip()}"
     omitted_s = rules.newest_omitted(previous, changed)
     omitted_time = None if omitted_s is None else format_time(previous, omitted_s)
     return Change(status, omitted_time, warning.strip(), submission.differences(previous, changed))
-
-
-def _warn_about_moved_failures(previous: Schedule, changed: Schedule) -> str:
-    """Return a warning if a new time zone gives a failed or missed run another date, or ""."""
-    for result in reversed(history.failures(changed)):
-        old_date, new_date = (format_time(schedule, result.scheduled_s).partition("T")[0] for schedule in (previous, changed))
-        if old_date != new_date:
-            return (
-                f"The new time zone changes the dates of the failed and missed runs, for example from {old_date} to {new_date}. "
-                "Repeat these runs with --for and their old dates, because --failed would pass the new dates."
-            )
-    return ""
 
 
 def format_time(schedule: Schedule, unix_s: int) -> str:

@@ -132,15 +132,17 @@ def test_a_backfill_is_shown_survives_a_pause_and_a_deployment_and_can_be_cancel
     assert days(world) == DECEMBER[:1]
 
 
-def test_a_new_time_zone_keeps_the_dates_of_queued_runs_and_warns_about_failures(world):
+def test_a_new_time_zone_keeps_the_dates_of_queued_runs_and_of_failures(world):
     world.deploy(zone="Asia/Tokyo")
     queue(world, TEN_DAYS)
     world.at("01:00")
     world.finish("FAILED")
-    assert world.deploy(zone="Asia/Seoul")["warning"] == ""
-    assert "from 2026-12-01 to 2026-11-30" in world.deploy(zone="UTC")["warning"]
+    world.deploy(zone="UTC")
     drain(world)
-    assert days(world) == DECEMBER
+    assert days(world) == DECEMBER and failed_days(world) == DECEMBER[:1]
+    queue(world, failed=True)
+    drain(world)
+    assert days(world) == [*DECEMBER, DECEMBER[0]] and failed_days(world) == []
 
 
 def test_a_restored_backfill_does_not_run_again(world):

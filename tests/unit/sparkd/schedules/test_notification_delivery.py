@@ -129,6 +129,14 @@ def test_a_failure_is_retried_with_backoff_through_a_deployment_and_a_failover(w
     assert reported(hook) == [(time_of("02:00"), "FAILED")] and problem(world) == ""
 
 
+def test_a_new_time_zone_does_not_report_a_failure_again(world, hook):
+    deploy(world)
+    fail(world)
+    assert send(world) == 1
+    world.client().put_schedule("nightly", NIGHTLY, JOB, "Asia/Tokyo", notify="team")
+    assert send(world) == 0
+
+
 def test_a_rejected_message_does_not_block_the_next_message(world, hook):
     deploy(world)
     fail(world)
