@@ -321,7 +321,7 @@ def _parse_listing(argv: list[str]) -> argparse.Namespace:
     choices = ("jobs", "schedules", "drivers", "workers", "applications", "all")
     options.add_argument("what", nargs="?", choices=choices, default="all", help=about)
     filters = _add_filters(options)
-    filters.add_argument("--name", metavar="TEXT", help="select the jobs whose name or application name contains TEXT, in any case")
+    filters.add_argument("--name", metavar="TEXT", help="select the jobs whose names contain all words of TEXT, ignoring case and accents")
     filters.add_argument("--last", type=count(0), metavar="N", help=f"number of completed jobs to show (default: {LAST_JOBS})")
     add_client(options)
     args: argparse.Namespace = options.parse_args(argv)

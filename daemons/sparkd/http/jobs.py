@@ -15,14 +15,17 @@ from ..core.crash_loop import in_crash_loop
 from ..core.entities import Application, Driver
 from ..core.states import ApplicationState
 from ..core.submitter import user_of, user_of_driver
+from . import search
 from .steps import Budget, Steps
 from .views import queue_name
 
 #: Names come from submitters, and are truncated to this many characters.
 NAME_LENGTH = 200
+#: The filter reads this many characters of a name. Only an application's name can be longer.
+SEARCHED_LENGTH = 1000
 #: Estimated CPU costs (see steps.py) of pairing one driver or application, of filtering one job, and of building one row.
 PAIR_UNITS = 2
-FILTER_UNITS = 10
+FILTER_UNITS = 15
 ROW_UNITS = 65
 
 
@@ -166,7 +169,7 @@ def find_job(cluster: Cluster, entity_id: str) -> Job | None:
 
 @dataclass(frozen=True, slots=True)
 class JobFilter:
-    """Selects jobs. An empty field matches every job. `name` is a part of the job's or an application's name, in any case."""
+    """Selects jobs. An empty field matches every job. `name` has words of the job's or its applications' names (see search.py)."""
 
     name: str = ""
     user: str = ""
@@ -183,8 +186,8 @@ class JobFilter:
             return False
         if not self.name:
             return True
-        names = [job.name, *(app.description.name[:NAME_LENGTH] for app in job.applications)]
-        return any(self.name.casefold() in name.casefold() for name in names)
+        names = [job.entity.description.name or job.name, *(app.description.name for app in job.applications)]
+        return search.matches(self.name, "\n".join(name[:SEARCHED_LENGTH] for name in names))
 
     def apply(self, cluster: Cluster, jobs: JobList) -> Steps[JobList]:
         """Return the matching jobs."""

@@ -52,6 +52,55 @@ def visible_settings(schedule: Schedule, request: web.Request) -> dict[str, str]
     return submission.describe(schedule) if ownership.may_change(identity_of(request), schedule.owner) else {}
 
 
+def request_fingerprint(request_id: str) -> str:
+    """Return the stored form of a client's id for a request of runs."""
+    return fingerprint(request_id.encode(errors="surrogatepass"))
+
+
+class ScheduleActions:
+    """The permissions and audit lines of the actions that the REST API and the web UI share. The request's path has the name."""
+
+    def __init__(self, daemon: MasterInterface) -> None:
+        self._daemon = daemon
+
+    def find(self, request: web.Request, may: Callable[[ownership.Client, str], bool]) -> Schedule:
+        """Return the schedule in the request's path, if it exists and the client has the permission."""
+        name, cluster = request.match_info["name"], self._daemon.cluster()
+        if cluster is None:
+            raise NotAlive(self._daemon.status(), self._daemon.leader())
+        schedule = cluster.schedules.get(name)
+        if schedule is None or not ownership.may_read(identity_of(request), schedule.owner):
+            raise ScheduleError.unknown(name)
+        if not may(identity_of(request), schedule.owner):
+            raise ScheduleError(403, f"The schedule {name} belongs to {schedule.owner}. Only its owner and operators may change it.")
+        return schedule
+
+    async def pause(self, request: web.Request) -> Status:
+        """Pause a schedule."""
+        with _audited("schedule_pause", request, stores=True):
+            return await self._daemon.schedules.pause(self.find(request, ownership.may_operate).name)
+
+    async def resume(self, request: web.Request, rewind: bool) -> Change:
+        """Resume a paused or blocked schedule."""
+        with _audited("schedule_resume", request, stores=True):
+            name = self.find(request, ownership.may_operate).name
+            return await self._daemon.schedules.resume(name, ownership.may_administer(identity_of(request)), rewind)
+
+    async def run(self, request: web.Request, runs: backfills.Request) -> backfills.Accepted:
+        """Start or queue runs."""
+        with _audited("schedule_run", request, stores=True):
+            schedule = self.find(request, ownership.may_operate)
+            if runs.arguments:
+                self._require_owner(request, schedule)
+            return await self._daemon.schedules.run(schedule.name, runs)
+
+    def _require_owner(self, request: web.Request, schedule: Schedule) -> None:
+        """Reject arguments from anyone but the owner, because they can make a program run other code under the owner's account."""
+        owner = ownership.runs_as(schedule.owner)
+        if self._daemon.settings.separate_users and scope.owner_of(self._daemon, request) != owner:
+            raise ScheduleError(403, f"Only {owner}, who owns the schedule, may pass arguments to a run. Repeat the run without arguments.")
+
+
 class ScheduleRoutes:
     """The handlers. They raise BadBody, BadDescription, ScheduleError, NotAlive and NotDurable."""
 
@@ -60,16 +109,11 @@ class ScheduleRoutes:
         self._uploads = uploads
         self._cluster = cluster  # Raises NotAlive unless this master leads.
         self._read_body = read_body
+        self._actions = ScheduleActions(daemon)
 
     def _name(self, request: web.Request, may: Callable[[ownership.Client, str], bool]) -> str:
         """Return the name in the request's path, if that schedule exists and the client has the permission."""
-        name = request.match_info["name"]
-        schedule = self._cluster().schedules.get(name)
-        if schedule is None or not ownership.may_read(identity_of(request), schedule.owner):
-            raise ScheduleError.unknown(name)
-        if not may(identity_of(request), schedule.owner):
-            raise ScheduleError(403, f"The schedule {name} belongs to {schedule.owner}. Only its owner and operators may change it.")
-        return name
+        return self._actions.find(request, may).name
 
     def list(self, request: web.Request) -> Steps[web.Response]:
         """Respond with all visible schedules, without their runs."""
@@ -138,17 +182,12 @@ class ScheduleRoutes:
     async def pause(self, request: web.Request) -> web.Response:
         """Pause a schedule."""
         await self._read_body(request, set(), True)
-        with _audited("schedule_pause", request, stores=True):
-            status = await self._daemon.schedules.pause(self._name(request, ownership.may_operate))
-        return json_response(dataclasses.asdict(status))
+        return json_response(dataclasses.asdict(await self._actions.pause(request)))
 
     async def resume(self, request: web.Request) -> web.Response:
         """Resume a paused or blocked schedule."""
         body = await self._read_body(request, {"rewind"}, True)
-        with _audited("schedule_resume", request, stores=True):
-            name = self._name(request, ownership.may_operate)
-            change = await self._daemon.schedules.resume(name, ownership.may_administer(identity_of(request)), _flag(body, "rewind"))
-        return json_response(_describe_change(change))
+        return json_response(_describe_change(await self._actions.resume(request, _flag(body, "rewind"))))
 
     async def delete(self, request: web.Request) -> web.Response:
         """Delete a schedule."""
@@ -161,18 +200,7 @@ class ScheduleRoutes:
     async def run(self, request: web.Request) -> web.Response:
         """Start or queue runs."""
         runs = _parse_runs(await self._read_body(request, {"for", "request_id", "queue", "failed", "arguments"}, True))
-        with _audited("schedule_run", request, stores=True):
-            name = self._name(request, ownership.may_operate)
-            if runs.arguments:
-                self._require_owner(request, self._cluster().schedules[name])
-            accepted = await self._daemon.schedules.run(name, runs)
-        return json_response(dataclasses.asdict(accepted))
-
-    def _require_owner(self, request: web.Request, schedule: Schedule) -> None:
-        """Reject arguments from anyone but the owner, because they can make a program run other code under the owner's account."""
-        owner = ownership.runs_as(schedule.owner)
-        if self._daemon.settings.separate_users and scope.owner_of(self._daemon, request) != owner:
-            raise ScheduleError(403, f"Only {owner}, who owns the schedule, may pass arguments to a run. Repeat the run without arguments.")
+        return json_response(dataclasses.asdict(await self._actions.run(request, runs)))
 
     async def cancel(self, request: web.Request) -> web.Response:
         """Cancel queued runs."""
@@ -185,7 +213,7 @@ class ScheduleRoutes:
 def _parse_runs(body: Mapping[str, Json]) -> backfills.Request:
     request_id = _text(body, "request_id", "") or secrets.token_hex(16)
     runs = backfills.Request(
-        id=fingerprint(request_id.encode(errors="surrogatepass")),
+        id=request_fingerprint(request_id),
         time=_text(body, "for", ""),
         failed=_flag(body, "failed"),
         queue=_flag(body, "queue"),

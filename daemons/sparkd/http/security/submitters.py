@@ -21,7 +21,8 @@ WEB = _routes(
     "",
     GET="""/ /app /app/ /driver /driver/ /schedule /schedule/ /live /static/{name} /proxy/{id} /proxy/{id}/{path}
         /json /json/ /json/{field} /json/{field}/ /json/lookup/drivers /json/clusterutilization /json/clusterutilization/""",
-    POST="/app/kill /app/kill/ /driver/kill /driver/kill/ /proxy/{id}/{path}",
+    POST="""/app/kill /app/kill/ /driver/kill /driver/kill/ /proxy/{id}/{path}
+        /schedule/{name}/run /schedule/{name}/pause /schedule/{name}/resume""",
 )
 REST = _routes("/v1/submissions/", GET="status/{id}", POST="create kill/{id}") | _routes(
     "/sparkd/v1/",

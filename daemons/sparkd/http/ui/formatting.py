@@ -35,6 +35,11 @@ _TONES: Final = {
     "PAUSED": "wait",
     "BLOCKED": "bad",
     "MISSED": "bad",
+    "LATE": "wait",
+    "PROBLEM": "bad",
+    "CANNOT RUN": "bad",
+    "CRASH LOOP": "bad",
+    "EXCLUDED": "bad",
     "DEAD": "bad",
     "LOST": "bad",
     "FAILED": "bad",
@@ -67,6 +72,11 @@ def span(ms: int) -> str:
 def weekday(time: str) -> str:
     """Return the weekday of a time in RFC 3339 format, such as "Mon". It reveals a wrong weekday number in a cron expression."""
     return f"{datetime.fromisoformat(time):%a}"
+
+
+def minute(time: str) -> str:
+    """Format a time in RFC 3339 format to the minute, with its offset, such as "2027-01-31 02:00 +01:00"."""
+    return f"{time[:10]} {time[11:16]} {time[19:]}"
 
 
 def ago(ms: int, now_ms: int) -> str:
@@ -166,6 +176,19 @@ def split_options(text: str) -> list[str]:
 def shorten(text: str, limit: int) -> str:
     """Truncate the text to `limit` characters, ending with an ellipsis if it was too long."""
     return text if len(text) <= limit else text[: limit - 1] + "…"
+
+
+def elide(text: str, limit: int) -> str:
+    """Shorten a text to `limit` characters by omitting its middle. Generated names often differ only at their end."""
+    if len(text) <= limit:
+        return text
+    end = limit // 3
+    return f"{text[: limit - end - 1]}…{text[-end:]}"
+
+
+def sentence(text: str) -> str:
+    """Return a phrase with a capital first letter and a final period."""
+    return text[:1].upper() + text[1:] + ("." if text and not text.endswith((".", "…")) else "")
 
 
 #: Unicode bidirectional control characters (UAX #9, 2.1 to 2.6). In a submitted name, they could reorder the surrounding text on the page.

@@ -11,14 +11,18 @@ from ...core.job_progress import JobProgress
 from ...core.values import Usage
 from ...util.clock import wall_ms
 from .. import views
-from ..jobs import Job, JobRow, job_row, row_units
+from ..jobs import SEARCHED_LENGTH, Job, JobRow, job_row, row_units
 from ..steps import Budget, Steps
 from . import views as ui_views
+from .attention import SIZE_UNITS
 
 
 @dataclass(frozen=True, slots=True)
 class JobView:
-    """A job's row with its driver and its current application. `cores`, `memory_mb` and `usage` cover the driver and the executors."""
+    """A job's row with its driver and its current application. `cores`, `memory_mb` and `usage` cover the driver and the executors.
+
+    name: the job's name, which is longer than `row.name` may be. size_warning: why the job cannot run even in the idle cluster.
+    """
 
     row: JobRow
     driver: ui_views.DriverRow | None
@@ -27,6 +31,8 @@ class JobView:
     cores: int
     memory_mb: int
     usage: Usage | None
+    name: str
+    size_warning: str
 
 
 def job_view(cluster: Cluster, view: ui_views.ClusterView, job: Job, progress: JobProgress | None, arguments: bool) -> JobView:
@@ -49,6 +55,8 @@ def job_view(cluster: Cluster, view: ui_views.ClusterView, job: Job, progress: J
         cores=cores,
         memory_mb=memory_mb,
         usage=measurements.total(usages),
+        name=job.entity.description.name[:SEARCHED_LENGTH],
+        size_warning=cluster.size_warning(job.entity, job.applications),
     )
 
 
@@ -56,7 +64,7 @@ def job_view_units(job: JobView) -> int:
     """Return the estimated CPU cost of `job_view`."""
     driver_units = ui_views.driver_row_units(job.driver) if job.driver else 0
     application_units = ui_views.application_row_units(job.app) if job.app else 0
-    return row_units(job.row) + driver_units + application_units
+    return row_units(job.row) + driver_units + application_units + (SIZE_UNITS if job.row.active else 0)
 
 
 def explain_queued(cluster: Cluster, whole: Cluster, jobs: Sequence[Job]) -> Steps[dict[str, tuple[str, ...]]]:

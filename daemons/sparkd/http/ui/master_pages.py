@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import time
 import weakref
-from collections import OrderedDict
+from collections import Counter, OrderedDict
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -26,11 +26,12 @@ from ...core.entities import Application, Driver
 from ...core.ownership import may_change, may_operate, may_read_history
 from ...core.states import MasterStatus
 from ...errors import NotAlive, NotDurable, repeat_advice
+from ...schedules.status import Status
 from ...shared.secret_keys import redact_settings
 from ...util.clock import wall_ms
 from .. import scope, views
 from ..interfaces import MasterInterface
-from ..jobs import Job, find_job, job_row
+from ..jobs import Job, JobList, find_job, job_row
 from ..live import add_leader, add_live, master_event, masters_mark
 from ..log_relay import stderr_tail
 from ..pacing import pacer_of
@@ -40,14 +41,17 @@ from ..schedules import list_statuses, visible_settings
 from ..security.access import HISTORY_PATH, identity_of
 from ..security.sessions import Sessions
 from ..steps import Budget, Steps, convert, finish, timed
+from . import attention, schedule_views
 from . import formatting as ui_format
 from . import guard as ui_guard
 from . import header as ui_head
 from . import views as ui_views
+from .failure_causes import FailureCauses
 from .filters import STATES, Filters
 from .job_views import JobView, alerts, explain_queued, job_view, job_view_units
 from .login import LoginPages
 from .rendering import Pages, add_static, number, own_names, plain, read_form, with_slash
+from .schedule_forms import Form, ScheduleForms
 from .stderr_cache import StderrCache
 from .timeline import build_timeline
 from .worker_pages import add_worker_routes
@@ -88,9 +92,12 @@ def add_master_routes(app: web.Application, daemon: MasterInterface, sessions: S
     for path, form in (("/app/kill", ui.kill_application), ("/driver/kill", ui.kill_driver), ("/workers/kill", ui.decommission)):
         app.router.add_post(path, form)
         app.router.add_post(path + "/", form)
+    for action in ("run", "pause", "resume"):
+        app.router.add_post(f"/schedule/{{name}}/{action}", partial(ui.submit_form, ScheduleForms(daemon, ui.message).handle))
     add_live(app, partial(master_event, daemon), daemon.changed)
     add_leader(app, daemon)
     app.on_cleanup.append(lambda _: ui.stderr.close())
+    app.on_cleanup.append(lambda _: ui.causes.close())
     if web_settings.proxy is not None or web_settings.tls:
         from ..proxy.reverse_proxy import ReverseProxy  # Imported only when enabled, to keep startup fast.
 
@@ -166,6 +173,7 @@ class MasterPages:
         self.pages = pages
         self.progress = progress
         self.stderr = StderrCache(partial(stderr_tail, daemon))
+        self.causes = FailureCauses(daemon)
         self._cache: OrderedDict[tuple[object, ...], CachedPage] = OrderedDict()
 
     def handler(self, make: Callable[[web.Request], Steps[web.Response]]) -> Handler:
@@ -281,16 +289,34 @@ class MasterPages:
             yield
             values["queue_usage"] = (yield from views.queue_usage(whole)) if cluster.policy.queues else {}
             yield
+            values |= yield from self._attention_and_schedules(request, cluster, view.jobs, wanted, filters)
             values |= {
                 "view": view,
                 "totals": ui_views.totals(view),
-                "schedules": (yield from list_statuses(self.daemon, cluster)),
                 "queues": cluster.queues(),
                 "reservations": _page_of(request, cluster.reservations(), ui_views.HISTORY_ROWS, "reservations"),
                 "workers": _page_of(request, found.workers, ui_views.PAGE_ROWS, "workers"),
                 "why": (yield from explain_queued(cluster, whole, queued.rows)),
             }
         return (yield from self._render(request, "master.html.j2", values))
+
+    def _attention_and_schedules(
+        self, request: web.Request, cluster: Cluster, jobs: JobList, wanted: str, filters: Filters
+    ) -> Steps[dict[str, object]]:
+        now_ms = wall_ms()
+        statuses = yield from list_statuses(self.daemon, cluster)
+        troubled: list[Status] = []
+        others: list[Status] = []
+        for status in statuses:
+            if not (wanted or filters) or schedule_views.matches(cluster, status, wanted, filters):
+                (troubled if attention.is_troubled(status, now_ms) else others).append(status)
+            yield
+        page = _page_of(request, troubled + others, ui_views.JOB_ROWS, "schedules")
+        return {
+            "attention": (yield from attention.find_groups(cluster, jobs, statuses, self.causes, now_ms)),
+            "schedule_states": Counter(status.state for status in statuses),
+            "schedules": page.of(tuple((status, schedule_views.latest_run(status)) for status in page.rows)),
+        }
 
     def driver(self, request: web.Request) -> Steps[web.Response]:
         """Return the page of a driver and its current application: /driver/?driverId=."""
@@ -312,8 +338,13 @@ class MasterPages:
             schedule = self.daemon.schedules.status(name)
         except NotAlive:
             return self.message(request, HTTPStatus.SERVICE_UNAVAILABLE, "Not the leader", "Schedules are shown only on the leader.")
-        settings = visible_settings(cluster.schedules[name], request)
-        return (yield from self._render(request, "schedule.html.j2", {"schedule": schedule, "submission": settings}))
+        values = {
+            "schedule": schedule,
+            "submission": visible_settings(cluster.schedules[name], request),
+            "history": schedule_views.build_history(cluster, schedule, self.causes, wall_ms()),
+            "may_operate": self.pages.settings.kill_enabled and may_operate(identity_of(request), schedule.owner),
+        }
+        return (yield from self._render(request, "schedule.html.j2", values))
 
     def _detail_page(self, request: web.Request, kind: str, entity_id: str, template: str) -> Steps[web.Response]:
         whole, cluster = self.daemon.cluster(), scope.cluster_of(self.daemon, request)
@@ -370,11 +401,12 @@ class MasterPages:
 
     async def kill_driver(self, request: web.Request) -> web.Response:
         """Handle POST /driver/kill/ with the fields id and terminate. giveUp=true is a sparkd extension."""
-        return await self._kill(request, "driverId", partial(scope.kill_driver, self.daemon, request))
+        return await self.submit_form(partial(self._kill, "driverId", partial(scope.kill_driver, self.daemon, request)), request)
 
     async def kill_application(self, request: web.Request) -> web.Response:
         """Handle POST /app/kill/ with the fields id and terminate."""
-        return await self._kill(request, "appId", lambda app_id, _: scope.kill_application(self.daemon, request, app_id))
+        kill = partial(self._kill, "appId", lambda app_id, _: scope.kill_application(self.daemon, request, app_id))
+        return await self.submit_form(kill, request)
 
     async def _rejection_reason(self, request: web.Request) -> str | None:
         """Return the reason to reject a state-changing request as CSRF or DNS rebinding, or None to accept it."""
@@ -389,29 +421,32 @@ class MasterPages:
             return None
         return ui_guard.unknown_host_error(host)
 
-    async def _kill(self, request: web.Request, parameter: str, kill: Callable[[str, bool], Awaitable[Answer]]) -> web.Response:
+    async def submit_form(self, apply: Callable[[web.Request, Form], Awaitable[web.Response]], request: web.Request) -> web.Response:
+        """Pass a form to `apply`, unless another site has sent the form or the web UI's actions are disabled."""
         await self.pages.load()
         why = await self._rejection_reason(request)
         if why is not None:
             return self.message(request, HTTPStatus.FORBIDDEN, "Request rejected", f"{why} No action was taken.")
         if not self.pages.settings.kill_enabled:
             return self.message(
-                request, HTTPStatus.FORBIDDEN, "Kill is disabled", "spark.ui.killEnabled is false on this master. No action was taken."
-            )
-        form = await read_form(request)
-        wanted = form.get("id", [""])[0]
-        if not wanted or form.get("terminate", [""])[0] != "true":
-            return self.message(
-                request, HTTPStatus.BAD_REQUEST, "Invalid request", "The form needs the fields id and terminate=true. No action was taken."
+                request, HTTPStatus.FORBIDDEN, "Actions are disabled", "spark.ui.killEnabled is false on this master. No action was taken."
             )
         try:
-            answer = await kill(wanted, form.get("giveUp", [""])[0] == "true")
+            return await apply(request, await read_form(request))
         except NotAlive as error:
             return self.message(request, HTTPStatus.SERVICE_UNAVAILABLE, "Not the leader", f"{error}.{_outcome(error)}")
         except NotDurable as error:
             return self.message(
                 request, HTTPStatus.SERVICE_UNAVAILABLE, "State store write failed", f"{error}{repeat_advice(error) or ' Try again.'}"
             )
+
+    async def _kill(self, parameter: str, kill: Callable[[str, bool], Awaitable[Answer]], request: web.Request, form: Form) -> web.Response:
+        wanted = form.get("id", [""])[0]
+        if not wanted or form.get("terminate", [""])[0] != "true":
+            return self.message(
+                request, HTTPStatus.BAD_REQUEST, "Invalid request", "The form needs the fields id and terminate=true. No action was taken."
+            )
+        answer = await kill(wanted, form.get("giveUp", [""])[0] == "true")
         if not answer.ok:
             return self.message(request, HTTPStatus.CONFLICT, "Kill failed", answer.message)
         raise web.HTTPSeeOther(f"{'../' if request.path.endswith('/') else './'}?{parameter}={quote(wanted, safe='')}")

@@ -110,6 +110,7 @@ class Pages:
                 for name in ("tone", "span", "exact", "iso", "memory", "size", "safe_url", "shorten", "weekday")
             }
             | {"exit_words": ui_views.exit_words, "user_of": user_of, "split_options": ui_format.split_options}
+            | {"elide": ui_format.elide, "minute": ui_format.minute, "sentence": ui_format.sentence}
         )
         environment.globals.update(
             percent=ui_format.percent,

@@ -15,9 +15,9 @@ from ...core.entities import Application, Driver, Worker
 from ...core.resources import Addresses
 from ...core.states import ApplicationState, DriverState
 from ...core.transitions import Step
-from ...core.values import DriverDescription, ProcessReport, Usage, exit_status
+from ...core.values import SCHEDULE_VARIABLE, DriverDescription, ProcessReport, Usage, exit_status
 from ...util.clock import wall_ms
-from .. import views
+from .. import search, views
 from ..jobs import Job, JobList, job_list
 from ..steps import Budget, Steps, convert, finish
 from . import formatting as ui_format
@@ -513,13 +513,13 @@ def _resource_totals(rows: Sequence[WorkerRow]) -> tuple[ResourceRow, ...]:
 
 
 def find(view: ClusterView, text: str) -> ClusterView:
-    """Filter the view to rows whose id, name, program, host, state, user or queue contains the text, ignoring case. "" matches all."""
+    """Filter the view to rows whose id, name, program, host, state, user or queue contain all words of the text. "" matches all."""
     return finish(find_steps(view, text))
 
 
 def find_steps(view: ClusterView, text: str) -> Steps[ClusterView]:
     """Return the same result as `find`, but yield periodically so that the event loop is not blocked."""
-    wanted, budget = text.strip().casefold(), Budget()
+    wanted, budget = text.strip(), Budget()
     if not wanted:
         return view
 
@@ -527,9 +527,9 @@ def find_steps(view: ClusterView, text: str) -> Steps[ClusterView]:
         found = []
         for item in items:
             description = describe(item)
-            if wanted in description.casefold():
+            if search.matches(wanted, description):
                 found.append(item)
-            if budget.spend(5 + len(description) // 100):
+            if budget.spend(8 + len(description) // (100 if description.isascii() else 10)):
                 yield
         return tuple(found)
 
@@ -541,7 +541,8 @@ def find_steps(view: ClusterView, text: str) -> Steps[ClusterView]:
     def driver(each: Driver) -> str:
         state = f"{each.state} crash loop" if each.recent_starts and in_crash_loop(each, now_ms) else each.state
         description = each.description
-        return f"{each.id}\n{description.name}\n{each.title}\n{state}\n{each.worker_address}\n{description.submitted_by}\n{queue(each)}"
+        names = f"{description.name}\n{each.title}\n{description.environment.get(SCHEDULE_VARIABLE, '')}"
+        return f"{each.id}\n{names}\n{state}\n{each.worker_address}\n{description.submitted_by}\n{queue(each)}"
 
     def application(each: Application) -> str:
         return f"{each.id}\n{each.description.name}\n{each.description.user}\n{each.state}\n{queue(each)}"

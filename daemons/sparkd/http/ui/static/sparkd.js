@@ -142,8 +142,26 @@
     }
   }
 
+  /* "#follow" carries the choice to follow the leader to the next master. Its other pages read the choice from the tab's storage. */
+  function stored(use) {
+    try { return use(); } catch { return null; } // A browser's settings can forbid storage.
+  }
+  function rememberFollowing() {
+    if (location.hash === "#follow") stored(() => sessionStorage.setItem("follow", "true"));
+    if (!following() || $("stop-following")) return;
+    const stop = document.createElement("button");
+    stop.id = "stop-following";
+    stop.textContent = "Stop following the leader";
+    stop.addEventListener("click", () => {
+      stored(() => sessionStorage.removeItem("follow"));
+      if (location.hash === "#follow") history.replaceState(null, "", location.pathname + location.search);
+      stop.remove();
+    });
+    $("live").after(stop);
+  }
+
   /* Connection status and failover notice */
-  const following = () => location.hash === "#follow";
+  const following = () => location.hash === "#follow" || stored(() => sessionStorage.getItem("follow")) === "true";
   function notice(text, leader) {
     const box = $("notice");
     const key = text + (leader ? leader.web_ui : "");
@@ -236,7 +254,7 @@
     }
   });
 
-  /* Kill buttons ask for confirmation. */
+  /* Kill and the actions of a schedule ask for confirmation. */
   document.addEventListener("submit", (event) => {
     const form = event.target;
     if (!form.dataset.ask) return;
@@ -244,17 +262,21 @@
     const dialog = document.createElement("dialog");
     const ask = document.createElement("p");
     ask.textContent = form.dataset.ask;
+    const name = document.createElement("strong");
+    name.textContent = form.dataset.name || "";
     const what = document.createElement("code");
     what.textContent = form.dataset.say;
+    const effect = document.createElement("span");
+    effect.textContent = form.dataset.effect || "";
     const row = document.createElement("div");
     const no = document.createElement("button");
     no.textContent = "Cancel";
     const yes = document.createElement("button");
     yes.textContent = form.dataset.do || "Kill";
-    yes.className = "danger";
+    yes.className = form.querySelector("button").className;
     yes.id = "kill-yes";
     row.append(no, yes);
-    dialog.append(ask, what, row);
+    dialog.append(ask, name, what, effect, row);
     dialog.setAttribute("aria-label", form.dataset.ask);
     no.addEventListener("click", () => dialog.close());
     yes.addEventListener("click", () => { yes.disabled = true; body.append(form); form.hidden = true; form.submit(); });
@@ -293,6 +315,8 @@
     follow.addEventListener("change", () => { clearTimeout(timer); if (follow.checked) { log.scrollTop = log.scrollHeight; more(); } });
   }
 
+  rememberFollowing();
+  window.addEventListener("hashchange", rememberFollowing);
   times();
   showLogs();
   setInterval(times, 1000);

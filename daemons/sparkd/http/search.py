@@ -1,0 +1,32 @@
+"""Matches the words of a search in any order, without regard to case or accents. No I/O."""
+
+from __future__ import annotations
+
+import functools
+import re
+import unicodedata
+
+#: The blocks of combining diacritical marks. Other combining marks, such as the vowels of Indic scripts, are significant.
+_ACCENTS = re.compile("[\u0300-\u036f\u1ab0-\u1aff\u1dc0-\u1dff\ufe20-\ufe2f]")
+#: Unicode does not decompose these letters into a base letter and an accent.
+_BASE_LETTERS = {"ø": "o", "ł": "l", "đ": "d", "\N{LATIN SMALL LETTER DOTLESS I}": "i"}
+
+
+def matches(query: str, text: str) -> bool:
+    """Return whether a text contains every word of a query. A query without words matches every text."""
+    folded = _fold(text)
+    return all(map(folded.__contains__, _words(query)))
+
+
+@functools.lru_cache(maxsize=8)
+def _words(query: str) -> frozenset[str]:
+    return frozenset(_fold(query).split())
+
+
+def _fold(text: str) -> str:
+    if text.isascii():
+        return text.lower()
+    folded = _ACCENTS.sub("", unicodedata.normalize("NFKD", text).casefold())
+    for letter, base in _BASE_LETTERS.items():
+        folded = folded.replace(letter, base)
+    return folded

@@ -1,0 +1,89 @@
+"""Finds the causes of failed drivers for the tables that list several failures.
+
+A table never waits for a worker. The last exception is fetched once in the background, and the page's script then requests the page again.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from collections import OrderedDict
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from ...core import executor_failures
+from ...core.entities import Application, Driver
+from ...core.states import DriverState
+from ...util.tasks import Tasks
+from ..interfaces import MasterInterface
+from ..log_relay import stderr_tail
+from . import formatting as ui_format
+
+#: The number of logs that are fetched at a time. The leader searches each log on its event loop.
+MAX_FETCHES = 3
+#: Seconds after which an unavailable log is requested again.
+RETRY_S = 60.0
+DRIVERS_KEPT = 500
+CAUSE_LENGTH = 300
+
+
+@dataclass(frozen=True, slots=True)
+class Cause:
+    """Why something needs attention. `exception` comes from stderr, and `pending` means that the worker has not sent that log yet."""
+
+    text: str
+    exception: str = ""
+    pending: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class _Fetched:
+    exception: str
+    expires_s: float
+
+
+def recorded_cause(driver: Driver, applications: Sequence[Application] = ()) -> str:
+    """Return what the leader has recorded about the end of a driver. An executor's failure usually explains the driver's exit."""
+    if driver.killed_by:
+        return f"killed by {ui_format.shorten(driver.killed_by, CAUSE_LENGTH)}"
+    parts = (driver.message.rstrip("."), executor_failures.of_driver(driver, applications))
+    return ui_format.shorten(". ".join(filter(None, parts)), CAUSE_LENGTH)
+
+
+class FailureCauses:
+    """Holds the last exception of recently listed drivers. Callers must pass only drivers whose logs the client may read."""
+
+    def __init__(self, daemon: MasterInterface) -> None:
+        self._daemon = daemon
+        self._fetched: OrderedDict[str, _Fetched] = OrderedDict()
+        self._fetching: set[str] = set()
+        self._tasks = Tasks("failure causes")
+
+    def get(self, driver: Driver, applications: Sequence[Application] = ()) -> Cause:
+        """Return the cause of a completed driver's result, and start to fetch its exception if that is missing."""
+        text = recorded_cause(driver, applications)
+        if driver.state is not DriverState.FAILED or driver.timed_out or not driver.worker_id:
+            return Cause(text)
+        fetched = self._fetched.get(driver.id)
+        is_missing = fetched is None or fetched.expires_s <= time.monotonic()
+        if is_missing and driver.id not in self._fetching and len(self._fetching) < MAX_FETCHES:
+            self._fetching.add(driver.id)
+            self._tasks.spawn(self._fetch(driver))
+        return Cause(text, fetched.exception) if fetched else Cause(text, pending=True)
+
+    async def _fetch(self, driver: Driver) -> None:
+        fetched = _Fetched("", time.monotonic() + RETRY_S)
+        try:
+            tail = await stderr_tail(self._daemon, driver)
+            if not tail.problem:
+                lines = (ui_format.shorten(line, CAUSE_LENGTH) for line in tail.error.splitlines())
+                fetched = _Fetched(ui_format.log_text("\n".join(lines).encode("utf-8", "replace")), math.inf)
+        finally:
+            self._fetching.discard(driver.id)
+            self._fetched[driver.id] = fetched
+            if len(self._fetched) > DRIVERS_KEPT:
+                self._fetched.popitem(last=False)
+
+    async def close(self) -> None:
+        """Cancel the requests that are in progress."""
+        self._tasks.cancel()

@@ -1,0 +1,50 @@
+"""The forms of a schedule's page: POST /schedule/NAME/run, pause and resume. They share their actions with the REST API."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from http import HTTPStatus
+from urllib.parse import urlencode
+
+from aiohttp import web
+
+from ...errors import ScheduleError
+from ...schedules import backfills
+from ..interfaces import MasterInterface
+from ..schedules import ScheduleActions, request_fingerprint
+
+Form = Mapping[str, Sequence[str]]
+#: Returns a page with a status, a heading and a text.
+Message = Callable[[web.Request, HTTPStatus, str, str], web.Response]
+
+
+class ScheduleForms:
+    """The handler of the forms. The caller rejects cross-site requests, and reports NotAlive and NotDurable."""
+
+    def __init__(self, daemon: MasterInterface, message: Message) -> None:
+        self._actions = ScheduleActions(daemon)
+        self._message = message
+
+    async def handle(self, request: web.Request, form: Form) -> web.Response:
+        """Apply the action in the path, and redirect to the schedule's page unless there is an error or a warning."""
+        action = request.path.rpartition("/")[2]
+        try:
+            warning = await self._apply(request, action, form)
+        except ScheduleError as error:
+            return self._message(request, HTTPStatus(error.status), f"Cannot {action} the schedule", str(error))
+        if warning:
+            return self._message(request, HTTPStatus.OK, "Accepted with a warning", warning)
+        raise web.HTTPSeeOther(f"../?{urlencode({'name': request.match_info['name']})}")
+
+    async def _apply(self, request: web.Request, action: str, form: Form) -> str:
+        """Apply an action, and return its warning or ""."""
+        if action == "pause":
+            await self._actions.pause(request)
+            return ""
+        if action == "resume":
+            return (await self._actions.resume(request, rewind=False)).warning
+        time, request_id = (form.get(field, [""])[0] for field in ("for", "request_id"))
+        if not time or not request_id:
+            raise ScheduleError(400, "The form needs the fields for and request_id. No action was taken.")
+        runs = backfills.Request(request_fingerprint(request_id), time, failed=".." in time, queue=True)
+        return (await self._actions.run(request, runs)).warning
