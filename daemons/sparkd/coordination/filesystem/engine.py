@@ -5,6 +5,7 @@
     epoch      The last epoch number, incremented under the lock.
     leader     The leader's address, for standbys. Rewritten every second.
     successor  An empty file with which a standby requests the lock from a stale leader. Each election deletes it.
+    standbys/  Each standby's address, for the other masters. See standbys.py.
     records/<kind>/<id>, journal-<epoch>-<n>, set-aside/   See directory.py.
 
 All masters must use the same directory, on a file system with working locks (a local disk on one host, or NFSv4). Masters that use separate
@@ -41,6 +42,7 @@ from ..leadership import LeasedEngine, Term
 from ..waiting import wait_until_set
 from ..zookeeper import latch_record
 from .directory import RecoveryDirectory
+from .standbys import Standbys
 
 log = logging.getLogger(__name__)
 T = TypeVar("T")
@@ -82,6 +84,7 @@ class FilesystemEngine(LeasedEngine[Term]):
         self._withdrawn = False
         self._successor_file = self.path / "successor"
         self._successor_waits = False
+        self._standbys = Standbys(self.path / "standbys", clock)
         self._markers: set[str] = set()
         self._commits = self._beats = 0
         self._last_commit_ms = 0.0
@@ -176,9 +179,11 @@ class FilesystemEngine(LeasedEngine[Term]):
         self._withdrawn = withdrawn
 
     def masters(self) -> tuple[MasterAddress, ...]:
-        """Return the leader and this master. Other standbys are not known in this mode."""
-        leader = (self._leader,) if self._leader is not None else ()
-        return leader if self._leader == self._me else (*leader, self._me)
+        """Return the leader, this master and the other standbys. A standby of 0.7.0 does not publish its address."""
+        masters: dict[str, MasterAddress] = {}
+        for master in filter(None, (self._leader, self._me, *self._standbys.running)):
+            masters.setdefault(master.url, master)
+        return tuple(masters.values())
 
     def describe(self) -> dict[str, object]:
         """Return the engine's status fields."""
@@ -291,6 +296,8 @@ class FilesystemEngine(LeasedEngine[Term]):
         found = await worker.run(partial(read_leader, self.path))
         leader = found[0] if found else None
         self._led_by(leader)
+        if leader is not None:  # Without a leader, the directory may be an empty mount point.
+            await worker.run(partial(self._standbys.update, self._me, is_standby=not self._withdrawn))
         if leader is not None and leader.stale and not self._stale and not self._withdrawn:
             await worker.run(self._successor_file.touch)
 
@@ -370,6 +377,7 @@ class FilesystemEngine(LeasedEngine[Term]):
                 self._write_leader()
             except OSError as error:  # With a full or read-only disk, commits fail but this master remains the leader.
                 log.debug("event=leader_not_written why=%r", error.strerror)
+            self._standbys.update(self._me, is_standby=False)
         store = self._store
         if store is not None and self._writing is None and store.due(self.clock() - self._last_commit_at > QUIET_S):
             store.begin_files()
