@@ -30,6 +30,7 @@ from .effects import Answer, EndProcess, LaunchDriver
 from .entities import Driver, Worker, shortened
 from .events import ClearCompleted, KillAllDrivers, KillDriver, SubmitDriver, UnregisterApplication
 from .explain import fit as explain_fit
+from .explain import waiting
 from .ownership import scoped
 from .resources import unfit
 from .scheduling import queues
@@ -526,6 +527,13 @@ def _copy_progress(driver: Driver, process: ProcessReport) -> None:
         driver.last_exit_code = process.exit_code
 
 
+def _not_started(cluster: ClusterState, driver: Driver) -> str:
+    """Return the part of a timed-out driver's message that says why the driver was still queued."""
+    subject = "it never started" if driver.attempt == 1 else f"attempt {driver.attempt} never started"
+    why = explain_fit.problem(cluster, cluster.job_of(driver)) or waiting.reason(cluster, driver.id)
+    return f"{subject}. {why}".removesuffix(".")
+
+
 def _end(cluster: ClusterState, driver: Driver, event: DriverEvent, now: Now, message: str, cause: str, ended: bool = True) -> None:
     """Complete a driver. ended: its current attempt is known not to be running."""
     if event is DriverEvent.FINISHED or (event is DriverEvent.KILLED and driver.killed_by):
@@ -534,6 +542,7 @@ def _end(cluster: ClusterState, driver: Driver, event: DriverEvent, now: Now, me
         event = DriverEvent.TIMED_OUT
         message = cause = f"timed out {driver.description.timeout_s:.10g} s after its submission"
         message += "" if ended else "; the result is unknown, because its worker had not reported an exit"
+        message += f"; {_not_started(cluster, driver)}" if driver.state.queued else ""
     if driver.description.serial or not ended:
         _end_applications(cluster, driver, now, ended)
     failed = event in (DriverEvent.FAILED, DriverEvent.ERROR, DriverEvent.TIMED_OUT) or driver.runs > 1

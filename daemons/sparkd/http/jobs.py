@@ -282,7 +282,8 @@ def _driver_warnings(cluster: Cluster, driver: Driver, now_ms: int) -> Iterator[
     if in_crash_loop(driver, now_ms):
         yield "crash loop", "The driver keeps failing soon after each restart. Check its stderr."
     if driver.timed_out:
-        yield "timed out", "The job has exceeded its --timeout."
+        was_queued = driver.state.final and not driver.worker_id
+        yield "timed out", f"The job {driver.message}." if was_queued else "The job has exceeded its --timeout."
     yield "unconfirmed attempt", attempts.warning(driver)
     yield "oversized heap", measurements.heap_warning(cluster.workers, driver)
     yield "driver warning", next(iter(measurements.notices(cluster.workers, driver).texts), "")  # The driver's page has the others.
