@@ -63,8 +63,17 @@ def excerpt(data: bytes, truncated: bool) -> Excerpt:
         del lines[0]  # The first line is probably incomplete.
     tail = b"".join(lines[-TAIL_LINES:])
     summary = _summarize_exception(log, tail_start=len(log) - len(tail))
-    exception = "\n".join(line.decode(errors="replace").rstrip()[:LINE_LENGTH] for line in summary)
-    return Excerpt(tail.decode(errors="replace"), exception, scanner.cause)
+    return Excerpt(tail.decode(errors="replace"), _join(summary), scanner.cause)
+
+
+def exception_summary(data: bytes) -> str:
+    """Return the last uncaught exception, its root cause and the program's frames, even if the tail has them. Frames are indented."""
+    log = _collapse_frames(data)
+    return _join(_summarize_exception(log, tail_start=len(log)))
+
+
+def _join(lines: list[bytes]) -> str:
+    return "\n".join(line.decode(errors="replace").rstrip()[:LINE_LENGTH] for line in lines)
 
 
 def last_exception(log: bytes) -> str:

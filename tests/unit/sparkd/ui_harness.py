@@ -323,6 +323,8 @@ class FakeWorker(http_fakes.FakeWorker):
         begin = max(0, len(log) - length) if offset is None else min(offset, len(log))
         return LogSlice(log[begin : begin + length], begin, min(begin + length, len(log)), len(log))
 
+    read_output = read_log
+
 
 @dataclass
 class Served:

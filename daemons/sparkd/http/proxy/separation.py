@@ -37,7 +37,7 @@ def log_path(cluster: Cluster, path: str, query: MultiMapping[str]) -> str:
         return f"{path}?{URL.build(query=query).raw_query_string}"
     wanted = {name: query[name] for name in _LOG_PARAMETERS if name in query}
     ids = [wanted[name] for name in ("driverId", "appId") if name in wanted]
-    if re.fullmatch(r"log(Page)?/?", path) and ids and all(map(cluster.shows, ids)):
+    if re.fullmatch(r"log(Page)?/?|logPage/(part|raw|download)", path) and ids and all(map(cluster.shows, ids)):
         return f"{path}?{URL.build(query=wanted).raw_query_string}"
     return ""
 

@@ -20,6 +20,7 @@ def _routes(prefix: str, **paths: str) -> frozenset[tuple[str, str]]:
 WEB = _routes(
     "",
     GET="""/ /app /app/ /driver /driver/ /schedule /schedule/ /live /static/{name} /proxy/{id} /proxy/{id}/{path}
+        /logs /logs/ /logs/part /logs/raw /logs/download
         /json /json/ /json/{field} /json/{field}/ /json/lookup/drivers /json/clusterutilization /json/clusterutilization/""",
     POST="/app/kill /app/kill/ /driver/kill /driver/kill/ /proxy/{id}/{path}",
 )

@@ -45,8 +45,10 @@ from . import guard as ui_guard
 from . import header as ui_head
 from . import views as ui_views
 from .filters import STATES, Filters
+from .job_page import attempt_rows, scheduled_run
 from .job_views import JobView, alerts, explain_queued, job_view, job_view_units
 from .login import LoginPages
+from .master_logs import MasterLogs
 from .rendering import Pages, add_static, number, own_names, plain, read_form, with_slash
 from .stderr_cache import StderrCache
 from .timeline import build_timeline
@@ -88,6 +90,7 @@ def add_master_routes(app: web.Application, daemon: MasterInterface, sessions: S
     for path, form in (("/app/kill", ui.kill_application), ("/driver/kill", ui.kill_driver), ("/workers/kill", ui.decommission)):
         app.router.add_post(path, form)
         app.router.add_post(path + "/", form)
+    MasterLogs(daemon, ui.pages).add(app, ui.render)
     add_live(app, partial(master_event, daemon), daemon.changed)
     add_leader(app, daemon)
     app.on_cleanup.append(lambda _: ui.stderr.close())
@@ -225,6 +228,8 @@ class MasterPages:
             {
                 "kind": "master",
                 "head": head,
+                # The links to other masters lead to this page. A form's address accepts only POST.
+                "here": request.rel_url.raw_path_qs if request.method in ("GET", "HEAD") else "/",
                 "version": self.daemon.version(),
                 "masters_mark": masters_mark(self.daemon),
                 "peers": " ".join(origins),
@@ -238,6 +243,10 @@ class MasterPages:
             status,
             origins,
         )
+
+    def render(self, request: web.Request, template: str, values: Mapping[str, Any], status: int) -> web.Response:
+        """Return a small page that is not cached."""
+        return finish(self._render(request, template, values, status))
 
     def message(self, request: web.Request, status: HTTPStatus, title: str, text: str) -> web.Response:
         """Return an error page with a heading and a message."""
@@ -364,6 +373,9 @@ class MasterPages:
         return {
             "options": job_options.chosen(driver.description) | {"retried": driver.retried or 0, "may_retry": driver.may_retry},
             "stderr": self.stderr.get(driver),
+            "timed_out": driver.timed_out,
+            "attempts": attempt_rows(driver),
+            "run": scheduled_run(cluster, driver),
             "properties": (driver.settings or redact_settings(driver.description.properties)) if shows_settings else (),
             "applications": rows,
         }
@@ -407,7 +419,9 @@ class MasterPages:
         try:
             answer = await kill(wanted, form.get("giveUp", [""])[0] == "true")
         except NotAlive as error:
-            return self.message(request, HTTPStatus.SERVICE_UNAVAILABLE, "Not the leader", f"{error}.{_outcome(error)}")
+            job_page = f"{request.path.rstrip('/').removesuffix('kill')}?{parameter}={quote(wanted, safe='')}"
+            values = {"heading": "Not the leader", "text": f"{error}.{_outcome(error)}", "here": job_page}
+            return self.render(request, "message.html.j2", values, HTTPStatus.SERVICE_UNAVAILABLE)
         except NotDurable as error:
             return self.message(
                 request, HTTPStatus.SERVICE_UNAVAILABLE, "State store write failed", f"{error}{repeat_advice(error) or ' Try again.'}"

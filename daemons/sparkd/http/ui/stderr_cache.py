@@ -34,6 +34,7 @@ class StderrView:
     pending: bool = False
     exception: str = ""
     cause: str = ""
+    is_copy: bool = False
 
 
 @dataclass(slots=True)
@@ -82,7 +83,7 @@ class StderrCache:
     async def _fill(self, entry: _Entry, driver: Driver) -> None:
         tail = await self._fetch(driver)
         text, exception = (ui_format.log_text(part.encode("utf-8", "replace")) for part in (tail.text, tail.exception))
-        entry.view = StderrView(text, tail.problem, exception=exception, cause=tail.cause)
+        entry.view = StderrView(text, tail.problem, exception=exception, cause=tail.cause, is_copy=tail.is_copy)
 
     async def close(self) -> None:
         """Cancel the requests that are in progress."""

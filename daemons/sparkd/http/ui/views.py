@@ -14,7 +14,7 @@ from ...core.crash_loop import in_crash_loop
 from ...core.entities import Application, Driver, Worker
 from ...core.resources import Addresses
 from ...core.states import ApplicationState, DriverState
-from ...core.transitions import Step
+from ...core.transitions import DriverEvent, Step
 from ...core.values import DriverDescription, ProcessReport, Usage, exit_status
 from ...util.clock import wall_ms
 from .. import views
@@ -579,13 +579,15 @@ class ProcessRow:
 
 def process_row(report: ProcessReport, described: Mapping[str, str]) -> ProcessRow:
     """Return the row of a driver or executor for the worker's page. Only "name" and "command" are read from `described`."""
+    # A worker records a timeout as a kill with this reason, whereas the job's result is FAILED.
+    timed_out = report.ref.kind == "driver" and report.state == "KILLED" and report.message.startswith(DriverEvent.TIMED_OUT.value)
     return ProcessRow(
         kind=report.ref.kind,
         owner=report.ref.owner,
         number=report.ref.number,
         name=ui_format.shorten(described.get("name", ""), 200),
         what=ui_format.command_line(ui_format.words(described.get("command", "")), 500),
-        state=report.state,
+        state="FAILED" if timed_out else report.state,
         cores=report.cores,
         memory_mb=report.memory_mb,
         started_ms=report.started_ms,
@@ -623,6 +625,6 @@ class LogPage:
     newer: int | None
 
 
-def log_page(begin: int, end: int, total: int, length: int) -> LogPage:
-    """Return the page for bytes [begin, end) of a log of `total` bytes, with pages of `length` bytes."""
-    return LogPage(begin, end, total, length, max(0, begin - length) if begin > 0 else None, end if end < total else None)
+def log_page(begin: int, end: int, total: int, length: int, first: int = 0) -> LogPage:
+    """Return the page for bytes [begin, end) of a log of `total` bytes, with pages of `length` bytes. Bytes before `first` are gone."""
+    return LogPage(begin, end, total, length, max(first, begin - length) if begin > first else None, end if end < total else None)

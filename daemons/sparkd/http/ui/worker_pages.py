@@ -5,44 +5,31 @@ Source of paths and parameters: org.apache.spark.deploy.worker.ui.{WorkerWebUI, 
 
 from __future__ import annotations
 
-import re
-from collections.abc import Mapping
+import asyncio
+from collections.abc import Callable, Mapping
+from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
 from typing import Any
 
 from aiohttp import web
-from multidict import MultiMapping
 
 from ...core.measurements import total
 from ...core.resources import free
+from ...processes.logs import LENGTH_LIMIT
 from ..interfaces import LogSlice, WorkerInterface
 from ..live import add_live, worker_event
 from . import formatting as ui_format
 from . import views as ui_views
-from .rendering import Pages, add_static, number, plain, with_slash
-
-#: Default and maximum size of a log page in bytes.
-LOG_BYTES = 100 * 1024
-LOG_BYTES_MAX = 1024 * 1024
-
-_LOG_NAME = re.compile(r"(?:stdout|stderr)(?:\.[0-9]{1,3})?")
-
-
-class NoLog(Exception):
-    """A log cannot be shown. `status` is the HTTP status code, and the message gives the reason."""
-
-    def __init__(self, status: HTTPStatus, why: str) -> None:
-        super().__init__(why)
-        self.status = status
+from .log_pages import Log, LogName, LogPart, NoLog, add_log_routes, parse_byte_range, parse_log_name, slice_response
+from .rendering import Pages, add_static, number, plain
 
 
 def add_worker_routes(app: web.Application, daemon: WorkerInterface) -> None:
     """Add the worker's pages, logs, static files and live updates."""
     ui = WorkerPages(daemon, Pages(daemon.settings.web, add_static(app)))
     app.router.add_get("/", ui.index)
-    app.router.add_get("/logPage", with_slash)
-    app.router.add_get("/logPage/", ui.log_page)
+    add_log_routes(app, "/logPage", ui.open_log, ui.render)
     app.router.add_get("/log", ui.log)
     app.router.add_get("/log/", ui.log)
     add_live(app, partial(worker_event, daemon), daemon.changed)
@@ -55,7 +42,8 @@ class WorkerPages:
         self.daemon = daemon
         self.pages = pages
 
-    def _render(self, request: web.Request, template: str, values: Mapping[str, Any], status: int = 200) -> web.Response:
+    def render(self, request: web.Request, template: str, values: Mapping[str, Any], status: int = 200) -> web.Response:
+        """Render a template with the values that all pages of a worker have."""
         leader = self.daemon.leader()
         host, port = self.daemon.address()
         return self.pages.render(
@@ -84,7 +72,7 @@ class WorkerPages:
         used_cores, used_mb = self.daemon.used()
         offered = self.daemon.settings.resources
         epoch = self.daemon.epoch()
-        return self._render(
+        return self.render(
             request,
             "worker.html.j2",
             {
@@ -103,76 +91,42 @@ class WorkerPages:
             },
         )
 
-    async def log_page(self, request: web.Request) -> web.Response:
-        """Return a page of a log with links to the adjacent pages. Without an offset, show the end of the log."""
-        try:
-            owner, attempt, name, length = self._parse_log_query(request.query)
-            found = self._read(request.query, owner, attempt, name, length)
-        except NoLog as error:
-            return self._render(request, "message.html.j2", {"heading": "Log not available", "text": str(error)}, error.status)
-        return self._render(
-            request,
-            "log.html.j2",
-            {
-                "owner": owner,
-                "job_name": ui_format.shorten(self.daemon.description(owner).get("name", ""), 200),
-                "attempt": attempt,
-                "process_kind": "executor" if "executorId" in request.query or "appId" in request.query else "driver",
-                "log": name,
-                "others": [other for other in ("stdout", "stderr") if other != name],
-                "slice": ui_views.log_page(found.begin, found.end, found.total, length),
-                "text": ui_format.log_text(found.text),
-                "running": any(report.ref.owner == owner and report.ref.number == attempt for report in self.daemon.running()),
-            },
-        )
+    async def open_log(self, request: web.Request) -> Log:
+        """Return the log that a request selects. Raises NoLog."""
+        name = self._select_log(request)
+        running = {(report.ref.owner, report.ref.number) for report in self.daemon.running()}
+
+        async def read(offset: int | None, length: int) -> LogPart:
+            return LogPart(await _read(self.daemon.read_output, name, offset, length))
+
+        job_name = ui_format.shorten(self.daemon.description(name.owner).get("name", ""), 200)
+        return Log(name, job_name, (name.owner, name.number) not in running, read)
 
     async def log(self, request: web.Request) -> web.Response:
-        """Return raw log bytes. The headers X-Log-Begin, X-Log-End and X-Log-Total give the byte range and the log size."""
+        """Return a byte range of a log. As in Spark, the offsets start at the oldest file that rotation has kept."""
         try:
-            found = self._read(request.query, *self._parse_log_query(request.query))
+            found = await _read(self.daemon.read_log, self._select_log(request), *parse_byte_range(request.query, LENGTH_LIMIT))
         except NoLog as error:
             return plain(error.status, str(error))
-        return web.Response(
-            body=found.text,
-            content_type="text/plain",
-            charset="utf-8",
-            headers={
-                "X-Content-Type-Options": "nosniff",
-                "Content-Security-Policy": "default-src 'none'; sandbox",
-                "Cache-Control": "no-store",
-                "X-Log-Begin": str(found.begin),
-                "X-Log-End": str(found.end),
-                "X-Log-Total": str(found.total),
-            },
-        )
+        return slice_response(found)
 
-    def _parse_log_query(self, query: MultiMapping[str]) -> tuple[str, int, str, int]:
-        """Return the driver or application id, attempt or executor number, file name and length of the requested log. Raises NoLog."""
-        name = query.get("logType", "stdout")
-        if not _LOG_NAME.fullmatch(name):
-            raise NoLog(HTTPStatus.BAD_REQUEST, "logType must be stdout or stderr, with a suffix such as .1 for a rotated file.")
-        length = min(max(number(query.get("byteLength"), LOG_BYTES), 1), LOG_BYTES_MAX)
-        driver_id, app_id = query.get("driverId", ""), query.get("appId", "")
-        if driver_id:
-            return driver_id, number(query.get("attempt"), self._last_attempt(driver_id)), name, length
-        executor = number(query.get("executorId"), -1)
-        if app_id and executor >= 0:
-            return app_id, executor, name, length
-        raise NoLog(HTTPStatus.BAD_REQUEST, "The request must specify either driverId, or both appId and executorId.")
+    def _select_log(self, request: web.Request) -> LogName:
+        """Return the name of the requested log. The default attempt is the last one on this worker. Raises NoLog."""
+        name = parse_log_name(request.query)
+        if name.number is not None:
+            return name
+        reports = (*self.daemon.running(), *self.daemon.finished())
+        return replace(name, number=max((report.ref.number for report in reports if report.ref.owner == name.owner), default=1))
 
-    def _last_attempt(self, driver_id: str) -> int:
-        return max(
-            (report.ref.number for report in (*self.daemon.running(), *self.daemon.finished()) if report.ref.owner == driver_id), default=1
-        )
 
-    def _read(self, query: MultiMapping[str], owner: str, attempt: int, name: str, length: int) -> LogSlice:
-        offset = query.get("offset")
-        try:
-            return self.daemon.read_log(owner, attempt, name, number(offset, 0) if offset else None, length)
-        except (KeyError, ValueError, FileNotFoundError):
-            raise NoLog(
-                HTTPStatus.NOT_FOUND,
-                f"{ui_format.shorten(owner, 100)} has no {name} on this worker. It never ran here, or its logs were removed.",
-            ) from None
-        except OSError as error:
-            raise NoLog(HTTPStatus.INTERNAL_SERVER_ERROR, f"{name} cannot be read: {error.strerror or 'input/output error'}.") from None
+async def _read(read: Callable[[str, int, str, int | None, int], LogSlice], name: LogName, offset: int | None, length: int) -> LogSlice:
+    """Read a log in a thread, so that a download does not block the event loop. Raises NoLog."""
+    try:
+        return await asyncio.to_thread(read, name.owner, name.number or 0, name.stream, offset, length)
+    except (KeyError, ValueError, FileNotFoundError):
+        raise NoLog(
+            HTTPStatus.NOT_FOUND,
+            f"{ui_format.shorten(name.owner, 100)} has no {name.stream} on this worker. It never ran here, or its logs were removed.",
+        ) from None
+    except OSError as error:
+        raise NoLog(HTTPStatus.INTERNAL_SERVER_ERROR, f"{name.stream} cannot be read: {error.strerror or 'input/output error'}.") from None

@@ -153,7 +153,7 @@ def test_overview_content() -> None:
         "No worker is large enough",
     ):
         assert words in text
-    for words in ("/spark/set-aside/driver/driver-9", "spark83:2181", "Lease remaining", "http://spark86:8081/logPage/?driverId="):
+    for words in ("/spark/set-aside/driver/driver-9", "spark83:2181", "Lease remaining", "./logs/?driverId="):
         assert words in text
 
 

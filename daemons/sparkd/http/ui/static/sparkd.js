@@ -154,8 +154,7 @@
     if (!text) return;
     box.append(text);
     if (!leader || "behindProxy" in body.dataset) return;  // A single sign-on proxy connects the page to the next leader.
-    const here = location.pathname + location.search;
-    const target = leader.web_ui + (here || "/");
+    const target = leader.web_ui + body.dataset.here;
     if (following()) { location.assign(target + "#follow"); return; }
     const link = document.createElement("a");
     link.href = target;
@@ -188,7 +187,8 @@
       } else if (ledHere) notice("This master is no longer the leader. The next leader is not known yet.");
     } else notice("");
     const shown = body.dataset;
-    if (String(update.version) !== shown.version || update.status !== shown.status || update.masters !== shown.masters) refresh();
+    const changed = String(update.version) !== shown.version && !$("log"); // A refresh would read the log again, but not show it.
+    if (changed || update.status !== shown.status || update.masters !== shown.masters) refresh();
   }
 
   /* While the daemon is unreachable, keep reconnecting and query the other masters for the leader. */
@@ -264,34 +264,65 @@
     no.focus();
   });
 
-  /* The Follow checkbox appends new log output once per second. */
-  const follow = $("follow");
-  if (follow) {
-    const log = $("log");
-    let end = Number(follow.dataset.end);
-    let decoder = new TextDecoder();
-    let timer = 0;
-    const more = async () => {
-      try {
-        const answer = await fetch(`${follow.dataset.from}&offset=${end}&byteLength=1048576`, { cache: "no-store" });
-        const begin = Number(answer.headers.get("X-Log-Begin"));
-        if (answer.ok && begin === end) {
-          const bytes = await answer.arrayBuffer();
-          if (bytes.byteLength) {
-            if ($("log-empty")) $("log-empty").remove();
-            log.hidden = false;
-            // eslint-disable-next-line no-control-regex
-            log.append(decoder.decode(bytes, { stream: true }).replace(/\x1b\[[0-9;?]*[ -/]*[@-~]/g, ""));
-            if (log.textContent.length > 2e6) log.textContent = log.textContent.slice(-1e6);
-            log.scrollTop = log.scrollHeight;
-            end = Number(answer.headers.get("X-Log-End"));
-          }
-        } else if (answer.ok) { reload(); return; } // The log was rotated.
-      } catch { /* Retry on the next poll. */ }
-      if (follow.checked) timer = setTimeout(more, 1000);
-    };
-    follow.addEventListener("change", () => { clearTimeout(timer); if (follow.checked) { log.scrollTop = log.scrollHeight; more(); } });
+  /* The Follow checkbox appends new log output once per second, until the process has ended. */
+  const FOLLOWED_BYTES = 2e6; // Older output is removed from the page.
+  const decoder = new TextDecoder();
+  const followed = []; // The appended text nodes, each with the offset of its end.
+  let followTimer = 0;
+  let reading = false;
+  function size(bytes) {
+    const names = ["B", "KiB", "MiB", "GiB", "TiB"];
+    let unit = 0;
+    for (; bytes >= 1024 && unit < names.length - 1; unit++) bytes /= 1024;
+    return `${Number(bytes.toFixed(1))} ${names[unit]}`;
   }
+  function appendOutput(range, bytes, begin, end) {
+    const log = $("log");
+    const missing = begin - Number(range.end);
+    if (!followed.length && log.firstChild) followed.push([log.firstChild, Number(range.end)]);
+    // eslint-disable-next-line no-control-regex
+    const text = decoder.decode(bytes, { stream: true }).replace(/\x1b\[[0-9;?]*[ -/]*[@-~]/g, "");
+    const gap = missing > 0 ? `\n[sparkd: ${size(missing)} of the log are missing here.]\n` : "";
+    followed.push([log.appendChild(new Text(gap + text)), end]);
+    while (end - followed[0][1] > FOLLOWED_BYTES) {
+      const [node, nodeEnd] = followed.shift();
+      node.remove();
+      range.begin = nodeEnd;
+    }
+    range.end = end;
+    $("log-empty")?.remove();
+    log.hidden = false;
+    log.scrollTop = log.scrollHeight;
+  }
+  async function followLog() {
+    const box = $("follow");
+    if (reading || !box?.checked) return;
+    clearTimeout(followTimer);
+    reading = true;
+    let delay = 1000;
+    try {
+      const range = box.dataset;
+      const answer = await fetch(`${range.from}&offset=${range.end}&byteLength=1048576`, { cache: "no-store" });
+      if (answer.ok) {
+        const [begin, end, total] = ["Begin", "End", "Total"].map((name) => Number(answer.headers.get(`X-Log-${name}`)));
+        if (end > begin) appendOutput(range, await answer.arrayBuffer(), begin, end);
+        if (total) put($("log-range"), `${size(Number(range.begin))} – ${size(end)} of ${size(total)}`);
+        const ended = end === total && answer.headers.get("X-Log-Ended") === "true";
+        put($("log-status"), ended ? "The process has ended." : "");
+        if (ended) box.closest("label").remove();
+        if (end < total) delay = 100;
+      } else put($("log-status"), await answer.text());
+    } catch {
+      put($("log-status"), "The log cannot be updated. Retrying.");
+    }
+    reading = false;
+    followTimer = setTimeout(followLog, delay);
+  }
+  document.addEventListener("change", (event) => {
+    if (event.target.id !== "follow" || !event.target.checked) return;
+    $("log").scrollTop = $("log").scrollHeight;
+    followLog();
+  });
 
   times();
   showLogs();

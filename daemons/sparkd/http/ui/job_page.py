@@ -1,0 +1,48 @@
+"""View models for a driver's page: its attempts and its schedule. No I/O."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from ...core.cluster import Cluster
+from ...core.entities import Driver
+from ...core.schedules import TIME_VARIABLE
+from ...core.values import SCHEDULE_VARIABLE
+
+#: Describes each value of Attempt.end. A record does not say whether a past attempt has failed or was replaced.
+_PAST_STATES = {"": "ENDED", "unconfirmed": "UNKNOWN", "given up": "GIVEN UP"}
+
+
+@dataclass(frozen=True, slots=True)
+class AttemptRow:
+    """An attempt that was launched, and therefore can have logs."""
+
+    number: int
+    host: str
+    state: str
+
+
+def attempt_rows(driver: Driver) -> list[AttemptRow]:
+    """Return the recorded attempts of a driver, oldest first."""
+    rows = {past.number: AttemptRow(past.number, past.host, _PAST_STATES[past.end]) for past in driver.past}
+    if driver.worker_id:
+        rows[driver.attempt] = AttemptRow(driver.attempt, driver.worker_address.rpartition(":")[0], driver.state.value)
+    return list(rows.values())
+
+
+@dataclass(frozen=True, slots=True)
+class ScheduledRun:
+    """The schedule that has started a driver. `time` has RFC 3339 format, and is "" if the driver's record lacks it."""
+
+    schedule: str
+    time: str
+    schedule_exists: bool
+
+
+def scheduled_run(cluster: Cluster, driver: Driver) -> ScheduledRun | None:
+    """Return a driver's schedule and scheduled time, or None if no schedule has started the driver."""
+    environment = driver.description.environment
+    if not driver.description.is_scheduled or SCHEDULE_VARIABLE not in environment:
+        return None
+    name = environment[SCHEDULE_VARIABLE]
+    return ScheduledRun(name, environment.get(TIME_VARIABLE, ""), name in cluster.schedules)
