@@ -48,10 +48,12 @@ from . import header as ui_head
 from . import views as ui_views
 from .failure_causes import FailureCauses
 from .filters import STATES, Filters
+from .job_page import attempt_rows, scheduled_run
 from .job_views import JobView, alerts, explain_queued, job_view, job_view_units
 from .login import LoginPages
+from .master_logs import MasterLogs
 from .rendering import Pages, add_static, number, own_names, plain, read_form, with_slash
-from .schedule_forms import Form, ScheduleForms
+from .schedule_forms import Form, ScheduleForms, schedule_page
 from .stderr_cache import StderrCache
 from .timeline import build_timeline
 from .worker_pages import add_worker_routes
@@ -92,8 +94,10 @@ def add_master_routes(app: web.Application, daemon: MasterInterface, sessions: S
     for path, form in (("/app/kill", ui.kill_application), ("/driver/kill", ui.kill_driver), ("/workers/kill", ui.decommission)):
         app.router.add_post(path, form)
         app.router.add_post(path + "/", form)
+    schedule_form = partial(ui.submit_form, ScheduleForms(daemon, ui.message).handle, schedule_page)
     for action in ("run", "pause", "resume"):
-        app.router.add_post(f"/schedule/{{name}}/{action}", partial(ui.submit_form, ScheduleForms(daemon, ui.message).handle))
+        app.router.add_post(f"/schedule/{{name}}/{action}", schedule_form)
+    MasterLogs(daemon, ui.pages).add(app, ui.render)
     add_live(app, partial(master_event, daemon), daemon.changed)
     add_leader(app, daemon)
     app.on_cleanup.append(lambda _: ui.stderr.close())
@@ -133,6 +137,10 @@ def _displayed_job(cluster: Cluster, entity_id: str) -> Job | None:
     """Return the job of a detail page. An application's page shows only that application, because a driver can have several."""
     application = cluster.application(entity_id)
     return Job(application, (application,)) if application is not None else find_job(cluster, entity_id)
+
+
+def _job_page(prefix: str, _: web.Request, form: Form) -> str:
+    return prefix + quote(form.get("id", [""])[0], safe="")
 
 
 def _outcome(error: NotAlive) -> str:
@@ -233,6 +241,8 @@ class MasterPages:
             {
                 "kind": "master",
                 "head": head,
+                # The links to other masters lead to this page. A form's address accepts only POST.
+                "here": request.rel_url.raw_path_qs if request.method in ("GET", "HEAD") else "/",
                 "version": self.daemon.version(),
                 "masters_mark": masters_mark(self.daemon),
                 "peers": " ".join(origins),
@@ -246,6 +256,10 @@ class MasterPages:
             status,
             origins,
         )
+
+    def render(self, request: web.Request, template: str, values: Mapping[str, Any], status: int) -> web.Response:
+        """Return a small page that is not cached."""
+        return finish(self._render(request, template, values, status))
 
     def message(self, request: web.Request, status: HTTPStatus, title: str, text: str) -> web.Response:
         """Return an error page with a heading and a message."""
@@ -395,18 +409,22 @@ class MasterPages:
         return {
             "options": job_options.chosen(driver.description) | {"retried": driver.retried or 0, "may_retry": driver.may_retry},
             "stderr": self.stderr.get(driver),
+            "timed_out": driver.timed_out,
+            "attempts": attempt_rows(driver),
+            "run": scheduled_run(cluster, driver),
             "properties": (driver.settings or redact_settings(driver.description.properties)) if shows_settings else (),
             "applications": rows,
         }
 
     async def kill_driver(self, request: web.Request) -> web.Response:
         """Handle POST /driver/kill/ with the fields id and terminate. giveUp=true is a sparkd extension."""
-        return await self.submit_form(partial(self._kill, "driverId", partial(scope.kill_driver, self.daemon, request)), request)
+        kill = partial(self._kill, "driverId", partial(scope.kill_driver, self.daemon, request))
+        return await self.submit_form(kill, partial(_job_page, "/driver/?driverId="), request)
 
     async def kill_application(self, request: web.Request) -> web.Response:
         """Handle POST /app/kill/ with the fields id and terminate."""
         kill = partial(self._kill, "appId", lambda app_id, _: scope.kill_application(self.daemon, request, app_id))
-        return await self.submit_form(kill, request)
+        return await self.submit_form(kill, partial(_job_page, "/app/?appId="), request)
 
     async def _rejection_reason(self, request: web.Request) -> str | None:
         """Return the reason to reject a state-changing request as CSRF or DNS rebinding, or None to accept it."""
@@ -421,8 +439,13 @@ class MasterPages:
             return None
         return ui_guard.unknown_host_error(host)
 
-    async def submit_form(self, apply: Callable[[web.Request, Form], Awaitable[web.Response]], request: web.Request) -> web.Response:
-        """Pass a form to `apply`, unless another site has sent the form or the web UI's actions are disabled."""
+    async def submit_form(
+        self, apply: Callable[[web.Request, Form], Awaitable[web.Response]], page: Callable[[web.Request, Form], str], request: web.Request
+    ) -> web.Response:
+        """Pass a form to `apply`, unless another site has sent the form or the web UI's actions are disabled.
+
+        `page` returns the path of the page that has the form. A standby links to that page on the leader.
+        """
         await self.pages.load()
         why = await self._rejection_reason(request)
         if why is not None:
@@ -431,10 +454,12 @@ class MasterPages:
             return self.message(
                 request, HTTPStatus.FORBIDDEN, "Actions are disabled", "spark.ui.killEnabled is false on this master. No action was taken."
             )
+        form = await read_form(request)
         try:
-            return await apply(request, await read_form(request))
+            return await apply(request, form)
         except NotAlive as error:
-            return self.message(request, HTTPStatus.SERVICE_UNAVAILABLE, "Not the leader", f"{error}.{_outcome(error)}")
+            values = {"heading": "Not the leader", "text": f"{error}.{_outcome(error)}", "here": page(request, form)}
+            return self.render(request, "message.html.j2", values, HTTPStatus.SERVICE_UNAVAILABLE)
         except NotDurable as error:
             return self.message(
                 request, HTTPStatus.SERVICE_UNAVAILABLE, "State store write failed", f"{error}{repeat_advice(error) or ' Try again.'}"

@@ -18,6 +18,15 @@ Form = Mapping[str, Sequence[str]]
 Message = Callable[[web.Request, HTTPStatus, str, str], web.Response]
 
 
+def schedule_page(request: web.Request, _: Form) -> str:
+    """Return the path of the page that has a form."""
+    return f"/schedule/{_page_query(request)}"
+
+
+def _page_query(request: web.Request) -> str:
+    return f"?{urlencode({'name': request.match_info['name']})}"
+
+
 class ScheduleForms:
     """The handler of the forms. The caller rejects cross-site requests, and reports NotAlive and NotDurable."""
 
@@ -34,7 +43,7 @@ class ScheduleForms:
             return self._message(request, HTTPStatus(error.status), f"Cannot {action} the schedule", str(error))
         if warning:
             return self._message(request, HTTPStatus.OK, "Accepted with a warning", warning)
-        raise web.HTTPSeeOther(f"../?{urlencode({'name': request.match_info['name']})}")
+        raise web.HTTPSeeOther(f"../{_page_query(request)}")
 
     async def _apply(self, request: web.Request, action: str, form: Form) -> str:
         """Apply an action, and return its warning or ""."""
