@@ -10,6 +10,7 @@ from gateway_harness import GatewayHarness
 from master_harness import ATTEMPT_S
 from peer_harness import peer_cluster
 from polling import NEVER_S
+from ui_harness import FakeStderr
 
 from sparkd import audit
 from sparkd.http.ui import rendering
@@ -19,6 +20,12 @@ from sparkd.http.ui import rendering
 def fresh_audit_limits():
     """Keep the rejections of one test from suppressing those of the next."""
     audit._limits.clear()
+
+
+@pytest.fixture(autouse=True)
+def fake_stderr(monkeypatch: pytest.MonkeyPatch) -> FakeStderr:
+    """Keep the overview from requesting logs from the made-up hosts of failed drivers."""
+    return FakeStderr(monkeypatch)
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -23,8 +23,10 @@ from sparkd.core.states import MasterStatus
 from sparkd.core.values import DriverDescription, Epoch, Now, Policy, ProcessRef, ProcessReport, WorkerInfo
 from sparkd.http.interfaces import LogSlice, NotAlive, NotDurable
 from sparkd.http.server import RunningServers, start_master, start_worker
+from sparkd.master.notifications import Notifications
 from sparkd.master.schedules import Schedules
 from sparkd.settings import MasterSettings, RestSettings, WebSettings, WorkerSettings
+from sparkd.util.tasks import Tasks
 
 ME = MasterAddress("127.0.0.1", 7077, "http://127.0.0.1:8080", "http://127.0.0.1:6066")
 OTHER = MasterAddress("other", 7077, "http://other:8080", "http://other:6066")
@@ -67,6 +69,7 @@ class FakeMaster:
 
     def __post_init__(self):
         self.schedules = Schedules(self)
+        self.notifications = Notifications(self, Tasks("test"), self.schedules.acknowledge)
 
     def status(self) -> MasterStatus:
         return self.reported_status

@@ -15,7 +15,7 @@ from sparkd.coordination.api import MasterAddress
 from sparkd.core import events
 from sparkd.core.cluster import Cluster
 from sparkd.core.effects import Answer, EndProcess, LaunchDriver, LaunchExecutor, Outcome
-from sparkd.core.entities import Application
+from sparkd.core.entities import Application, Driver
 from sparkd.core.job_progress import JobProgress, Stage
 from sparkd.core.scheduling.queues import QUEUE_PROPERTY
 from sparkd.core.states import MasterStatus
@@ -33,6 +33,7 @@ from sparkd.core.values import (
     WorkerInfo,
 )
 from sparkd.http.interfaces import LogSlice, NotAlive
+from sparkd.http.log_relay import Tail
 from sparkd.http.ui.master_pages import add_master_routes, add_worker_routes
 from sparkd.settings import MasterSettings, RecoverySettings, RestSettings, WebSettings, WorkerSettings
 
@@ -57,6 +58,19 @@ class FakeStatusApi:
     async def _fetch(self, _: object, application: Application, statuses: Sequence[str]) -> JobProgress:
         self.queried.append(application.id)
         return self.progress
+
+
+class FakeStderr:
+    """Replaces the requests for the exceptions that the overview and a schedule's page show. The workers' hosts are made up."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.tails: dict[str, Tail] = {}
+        self.queried: list[str] = []
+        monkeypatch.setattr("sparkd.http.ui.failure_causes.stderr_tail", self._fetch)
+
+    async def _fetch(self, _: object, driver: Driver) -> Tail:
+        self.queried.append(driver.id)
+        return self.tails.get(driver.id, Tail())
 
 
 class UiHarness:

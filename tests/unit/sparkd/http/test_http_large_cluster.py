@@ -157,7 +157,7 @@ async def test_queue_usage_and_waiting_reasons_do_bounded_work() -> None:
     async with serving(daemon, timeout_s=NEVER_S) as client:
         lines, replies = await most_lines_per_iteration(asyncio.gather(*map(client.web, ("/", "/?find=etl", "/metrics", "/json/"))))
         assert lines < LINE_LIMIT
-        assert replies[0].body.count(b'<small class="wait">No worker has') == JOB_ROWS
+        assert replies[0].body.count(b'<p class="why bad">No worker is large enough for the job&#39;s executor') == JOB_ROWS
         assert b'sparkd_queue_applications_waiting{queue="etl"} 2000.0' in replies[2].body
 
 

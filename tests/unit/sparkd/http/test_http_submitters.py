@@ -159,6 +159,10 @@ TABLE: dict[str, dict[str, int]] = {
     "web GET /driver/": {"/driver/?driverId={driver}": 404, "/driver/?driverId={failed}": 404, "/driver/?driverId={own}": 200},
     "web GET /schedule": {"/schedule": 302},
     "web GET /schedule/": {"/schedule/?name=alice-nightly": 404},
+    **{
+        f"web POST /schedule/{{name}}/{action}": {f"/schedule/alice-nightly/{action} for=2027-01-01&request_id=1": 404}
+        for action in ("run", "pause", "resume")
+    },
     "web POST /app/kill": {"/app/kill id={app}&terminate=true": 409},
     "web POST /app/kill/": {"/app/kill/ id={app}&terminate=true": 409},
     "web POST /driver/kill": {"/driver/kill id={driver}&terminate=true": 409},

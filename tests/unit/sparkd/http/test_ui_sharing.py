@@ -101,8 +101,8 @@ def test_running_application_shows_a_reason_only_below_a_core_limit() -> None:
 def test_every_waiting_driver_shows_a_reason() -> None:
     harness = UiHarness()
     harness.worker("spark84")
-    drivers = [harness.submit("x", cores=64) for _ in range(ui_views.EXPLAINED_ROWS + 1)]
-    assert "SUBMITTED No worker has 64 core(s) and 1024 MiB free. 64 cores" in row(page(harness), drivers[-1])
+    drivers = [harness.submit("x", cores=8) for _ in range(ui_views.EXPLAINED_ROWS + 2)]
+    assert "SUBMITTED No worker has 8 core(s) and 1024 MiB free. 8 cores" in row(page(harness), drivers[-1])
 
 
 def test_core_limit_defaults_to_the_cluster_setting() -> None:
