@@ -115,6 +115,9 @@ class _OwnWork(Cluster):
     def application_warning(self, application: Application, shows: Callable[[str], bool] | None = None) -> str:
         return self._all.application_warning(application, shows or self.shows)
 
+    def size_warning(self, entity: Driver | Application, started: Sequence[Application]) -> str:
+        return self._all.size_warning(entity, started)
+
     def heaps_mb(self, driver: Driver, started: Sequence[Application]) -> dict[str, int]:
         return self._all.heaps_mb(driver, started)
 

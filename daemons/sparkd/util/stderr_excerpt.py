@@ -25,6 +25,8 @@ _FRAMEWORK_PACKAGES = (
 _FRAMEWORK_FRAMES = re.compile(rb"^(?:\t+at (?:[\w.@-]*/){0,2}(?:" + _FRAMEWORK_PACKAGES + rb")\..*\n)+", re.MULTILINE)
 #: Matches consecutive frames of PySpark and Py4J with their source lines.
 _PYSPARK_FRAMES = re.compile(rb'^(?:  File "(?>[^"\n]*?(?:/python|-packages|\.zip)/(?:pyspark|py4j)/).*\n(?:    .*\n)*)+', re.MULTILINE)
+#: Matches Python's underline of a source line, except in a syntax error. PySpark's rebuilt tracebacks misplace these lines.
+_UNDERLINE = re.compile(rb"^ +[~^]{2,}\n(?!SyntaxError|IndentationError)", re.MULTILINE)
 _JVM_FRAME = re.compile(rb"^\tat .*", re.MULTILINE)
 _PYTHON_FRAME = re.compile(rb'^  File ".*(?:\n    .*)?', re.MULTILINE)
 #: Matches the path of Python's standard library or of an installed package.
@@ -93,6 +95,7 @@ def _find_exception(log: bytes) -> tuple[re.Match[bytes] | None, bytes]:
 
 def _collapse_frames(log: bytes) -> bytes:
     """Replace each run of stack frames that are not the program's own with one line."""
+    log = _UNDERLINE.sub(b"", log)
     log = _FRAMEWORK_FRAMES.sub(lambda frames: b"\t... %d framework frame(s)\n" % frames[0].count(b"\n"), log)
     return _PYSPARK_FRAMES.sub(lambda frames: b"  ... %d PySpark frame(s)\n" % frames[0].count(b'  File "'), log)
 

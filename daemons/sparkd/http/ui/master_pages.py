@@ -345,6 +345,7 @@ class MasterPages:
             "progress": progress,
             "timeline": build_timeline(progress.stages if progress else (), wall_ms()),
             "alerts": messages,
+            "cannot_run": bool(cluster.size_warning(job.entity, job.applications)),
             "why": [sentence for sentence in ui_views.reasons(cluster, entity_id, ahead) if sentence not in " ".join(messages)],
         }
         if job.driver is not None:

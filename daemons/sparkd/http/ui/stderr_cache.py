@@ -6,6 +6,7 @@ An open page is requested again after every change in the cluster. The cache kee
 from __future__ import annotations
 
 import asyncio
+import re
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
@@ -83,6 +84,8 @@ class StderrCache:
     async def _fill(self, entry: _Entry, driver: Driver) -> None:
         tail = await self._fetch(driver)
         text, exception = (ui_format.log_text(part.encode("utf-8", "replace")) for part in (tail.text, tail.exception))
+        # The frames name the job's own files by their long paths on the worker.
+        exception = re.sub(rf'(?m)^(  File ")[^"\n]*/{re.escape(driver.id)}/\d+/', r"\1", exception)
         entry.view = StderrView(text, tail.problem, exception=exception, cause=tail.cause, is_copy=tail.is_copy)
 
     async def close(self) -> None:

@@ -157,6 +157,19 @@ TABLE: dict[str, dict[str, int]] = {
     "web GET /app/": {"/app/?appId={app}": 404},
     "web GET /driver": {"/driver": 302},
     "web GET /driver/": {"/driver/?driverId={driver}": 404, "/driver/?driverId={failed}": 404, "/driver/?driverId={own}": 200},
+    "web GET /logs": {"/logs": 302},
+    **{
+        f"web GET /logs/{form}": {
+            f"/logs/{form}?driverId={{driver}}": 404,
+            f"/logs/{form}?driverId={{failed}}&attempt=1&logType=stderr": 404,
+            f"/logs/{form}?driverId={{app}}": 404,
+            f"/logs/{form}?appId={{app}}&executorId=0": 404,
+            f"/logs/{form}?appId={{driver}}&executorId=0": 404,
+            f"/logs/{form}?driverId={{driver}}&driverId={{own}}": 404,
+            f"/logs/{form}?driverId={{own}}&appId={{app}}&executorId=0": 404,
+        }
+        for form in ("", "part", "raw", "download")
+    },
     "web GET /schedule": {"/schedule": 302},
     "web GET /schedule/": {"/schedule/?name=alice-nightly": 404},
     "web POST /app/kill": {"/app/kill id={app}&terminate=true": 409},
@@ -199,6 +212,7 @@ TABLE: dict[str, dict[str, int]] = {
         "/proxy/{worker}/log/?driverId={driver}": 403,
         "/proxy/{worker}/logPage/?driverId={driver}&driverId={own}": 403,
         "/proxy/{worker}/logPage/?driverId={own}&driverId={driver}": 200,
+        **{f"/proxy/{{worker}}/logPage/{form}?driverId={{driver}}": 403 for form in ("part", "raw", "download")},
         "/proxy/{worker}/logPage/?driverId=&appId={app}&executorId=0": 403,
         "/proxy/{worker}/logPage/?driverId={own}&appId={app}&executorId=0": 403,
     },
@@ -297,6 +311,9 @@ async def test_owner_reads_and_kills(cluster, monkeypatch: pytest.MonkeyPatch) -
             "web GET /proxy/{app}/jobs/": "page of {app}",
             "web POST /proxy/{app}/jobs/job/kill/ id=1": "page of {app}",
             "web GET /proxy/{worker}/logPage/?appId={app}&executorId=0": "output of {app}",
+            "web GET /proxy/{worker}/logPage/download?driverId={failed}": "output of {failed}",
+            "web GET /logs/?appId={app}&executorId=0": "output of {app}",
+            **{f"web GET /logs/{form}?driverId={{failed}}": "output of {failed}" for form in ("", "part", "raw", "download")},
             "web GET /proxy/{worker}/static/sparkd.css?v=1": "body",
             "rest GET /sparkd/v1/workers": "{driver}",
             "rest GET /v1/submissions/status/{driver}": "driverState",
