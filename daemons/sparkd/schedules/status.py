@@ -162,9 +162,22 @@ def describe_change(previous: Schedule | None, changed: Schedule, status: Status
     if previous.backfills and not changed.backfills:
         next_time = format_time(previous, previous.backfills[0].times_s[0])
         warning = f"The queued runs from {next_time} on were cancelled, because they were queued before the block. {warning.strip()}"
+    warning = f"{_warn_about_moved_failures(previous, changed)} {warning.strip()}"
     omitted_s = rules.newest_omitted(previous, changed)
     omitted_time = None if omitted_s is None else format_time(previous, omitted_s)
     return Change(status, omitted_time, warning.strip(), submission.differences(previous, changed))
+
+
+def _warn_about_moved_failures(previous: Schedule, changed: Schedule) -> str:
+    """Return a warning if a new time zone gives a failed or missed run another date, or ""."""
+    for result in reversed(history.failures(changed)):
+        old_date, new_date = (format_time(schedule, result.scheduled_s).partition("T")[0] for schedule in (previous, changed))
+        if old_date != new_date:
+            return (
+                f"The new time zone changes the dates of the failed and missed runs, for example from {old_date} to {new_date}. "
+                "Repeat these runs with --for and their old dates, because --failed would pass the new dates."
+            )
+    return ""
 
 
 def format_time(schedule: Schedule, unix_s: int) -> str:
@@ -221,7 +234,7 @@ def _note_failures(schedule: Schedule, failures: list[Result], context: Context)
     return (f"the schedule {schedule.name} has no successful run for {', '.join(times)}{omitted}; {fix}",)
 
 
-def _queued_run(schedule: Schedule, context: Context) -> Result | None:
+def _unlaunched_occurrence(schedule: Schedule, context: Context) -> Result | None:
     """Return the occurrence whose driver waits for its first launch."""
     for result in schedule.results:
         if not result.state and not result.manual and context.cluster.drivers[result.driver_id].state is DriverState.SUBMITTED:
@@ -232,7 +245,7 @@ def _queued_run(schedule: Schedule, context: Context) -> Result | None:
 def _waiting_reason(schedule: Schedule, context: Context, wait: Wait | None) -> str:
     if wait:
         return wait.reason
-    queued = _queued_run(schedule, context)
+    queued = _unlaunched_occurrence(schedule, context)
     return f"{queued.driver_id} is queued: {context.cluster.waiting_reason(queued.driver_id)}" if queued else ""
 
 
@@ -294,7 +307,7 @@ def _check_python(schedule: Schedule, context: Context) -> Iterator[Problem]:
 
 
 def _check_delay(schedule: Schedule, context: Context, wait: Wait | None) -> Iterator[Problem]:
-    queued = _queued_run(schedule, context)
+    queued = _unlaunched_occurrence(schedule, context)
     oldest_s = queued.scheduled_s if queued else cron.next_after(schedule.cron, schedule.time_zone, schedule.cursor_s)
     if context.now_s - oldest_s >= LATE_S:
         reason = _waiting_reason(schedule, context, wait)

@@ -239,7 +239,7 @@ TABLE: dict[str, dict[str, int]] = {
     **{f"rest {method} /sparkd/v1/schedules/{{name}}": {"/sparkd/v1/schedules/alice-nightly": 404} for method in ("GET", "DELETE")},
     **{
         f"rest POST /sparkd/v1/schedules/{{name}}/{action}": {f"/sparkd/v1/schedules/alice-nightly/{action}": 404}
-        for action in ("pause", "resume", "runs")
+        for action in ("pause", "resume", "runs", "cancel")
     },
     "rest POST /sparkd/v1/revocations": {"/sparkd/v1/revocations": 403},
     "rest GET /sparkd/v1/revocations": {"/sparkd/v1/revocations": 403},
