@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from ...client.submit_defaults import Properties
 from ...shared import text_files
-from ...shared.secret_keys import REDACTION_KEY
+from ...shared.secret_keys import ENV_FILE_PATTERN, REDACTION_KEY
 from ..common import UsageError, report
 
 if TYPE_CHECKING:
@@ -31,8 +31,8 @@ _REFERENCE = re.compile(
     """,
     re.VERBOSE,
 )
-#: Matches a $NAME that starts a word and is written like a variable.
-_LIKELY_VARIABLE = re.compile(r"(?<!\w)\$[A-Z][A-Z0-9_]+\b")
+#: Matches a $NAME that is written like a variable, and does not follow a letter or a digit.
+_LIKELY_VARIABLE = re.compile(r"(?<![^\W_])\$[A-Z][A-Z0-9_]+\b")
 _LITERAL_HINT = "If the $ is a part of the value, put the value in single quotes"
 
 
@@ -118,6 +118,10 @@ def _read(path: str) -> dict[str, str]:
         try:
             name, value = _parse_line(line, variables)
         except _LineError as error:
+            if line.key in HOST_VARIABLES:  # The job does not get this variable, so only a later reference to it is an error.
+                values[line.key] = ""
+                variables.pop(line.key, None)
+                continue
             number = line.original.line + line.original.string.removesuffix(line.original.string.lstrip()).count("\n")
             raise UsageError(f"--env-file {path}, line {number}: {error}") from None
         values[name] = value
@@ -136,6 +140,6 @@ def apply(paths: Sequence[str], overrides: Mapping[str, str], properties: Proper
     if values:
         added = {f"spark.executorEnv.{name}": value for name, value in values.items()}
         added = {key: value for key, value in added.items() if properties.sources.get(key) != "--conf"}
-        pattern = "|".join(filter(None, (r"spark\.executorEnv\.", properties.values.get(REDACTION_KEY))))
+        pattern = "|".join(filter(None, (ENV_FILE_PATTERN, properties.values.get(REDACTION_KEY))))
         properties.override(added | {REDACTION_KEY: pattern}, "--env-file")
     return {**values, **overrides}

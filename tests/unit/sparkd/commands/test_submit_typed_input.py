@@ -30,6 +30,7 @@ ENV_FILE = ("--working-dir", ".", "--env-file", "app.env", "--py", "main.py")
         ("B=${EMPTY:-${BUCKET}}", "the variable BUCKET is not set"),
         ("B=pa${hush}word", "a variable in the value is not set"),
         ("B=$BUCKET/hush", "a variable in the value is not set"),
+        ("B=hush_$BUCKET", "a variable in the value is not set"),
         ("B=${A/hush/x}", "only $NAME"),
         ("B=${hush", "only $NAME"),
         ("B=$(cat hush)", "only $NAME"),
@@ -58,6 +59,17 @@ def test_an_env_file_is_expanded_as_in_a_shell(laptop):
     assert laptop.described["environment"]["B"] == expected == "x,,x,,1,,1/1,"
 
 
+def test_a_skipped_variable_needs_no_valid_value(laptop, monkeypatch):
+    monkeypatch.setenv("JAVA_HOME", "/shell")
+    lines = "export JAVA_HOME=$(/usr/libexec/java_home)\nexport PATH=$NO_SUCH_HOME/bin:$PATH\nA=1\n"
+    laptop.write({"app.env": lines})
+    laptop.send(*ENV_FILE)
+    assert laptop.described["environment"]["A"] == "1" and "Skipping PATH, JAVA_HOME" in laptop.notices
+    laptop.write({"app.env": lines + "B=${JAVA_HOME}/lib\n"})
+    with pytest.raises(UsageError, match="line 4: the variable JAVA_HOME is not set"):
+        laptop.send(*ENV_FILE)
+
+
 def test_the_environment_is_not_read_again_for_each_line(laptop, monkeypatch):
     reads = []
     read = type(os.environ).__getitem__
@@ -72,7 +84,15 @@ def test_the_environment_is_not_read_again_for_each_line(laptop, monkeypatch):
     assert counts[0] == counts[1]
 
 
-@pytest.mark.parametrize("line", ["./key.pem", "key.pem  # secret", "data\\raw\\", "data\\*.csv", '"key.pem"', "  key.pem"])
+@pytest.mark.parametrize("name", [".gitignore", ".sparkdignore"])
+def test_an_ignore_pattern_can_escape_a_dot(laptop, name):
+    laptop.write({name: "\\.secret\n*\\.pem\n", ".secret": "", "key.pem": ""})
+    laptop.send()
+    assert "no effect" not in laptop.notices
+    assert not (laptop.job / ".secret").exists() and not (laptop.job / "key.pem").exists()
+
+
+@pytest.mark.parametrize("line", ["./key.pem", "key.pem  # secret", "data\\raw\\", "data\\*.csv", "conf\\.key", '"key.pem"', "  key.pem"])
 def test_an_ignore_pattern_without_effect_is_reported_with_its_line(laptop, line):
     valid = "\\#name\nname\\ \n\\!name\na \\#1\n  # a comment\n"
     laptop.write({".gitignore": f"{valid}{line}\n"})

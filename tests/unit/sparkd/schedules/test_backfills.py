@@ -5,13 +5,17 @@ import os
 import signal
 import threading
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 from polling import until
 from schedule_world import ADA, OLGA, rejection, time_of
 
+from sparkd.commands import schedule_runs
 from sparkd.coordination.api import MasterAddress
 from sparkd.core.features import BACKFILLS, MASTER_FEATURES
+from sparkd.core.scheduling.queues import QUEUE_PROPERTY
+from sparkd.core.values import Policy, Queue
 from sparkd.schedules import backfills, history
 
 DECEMBER = [f"2026-12-{day:02}" for day in range(1, 11)]
@@ -100,7 +104,8 @@ def test_only_the_owner_passes_arguments(stopped_world):
     world.set_users(ADA, OLGA)
     world.start()
     world.deploy(user=ADA)
-    assert "Only ada" in rejection(lambda: queue(world, user=OLGA, arguments=["-c", "id"]), 403)
+    message = rejection(lambda: queue(world, user=OLGA, arguments=["-c", "id"]), 403)
+    assert message.startswith("Only ada") and "token" not in message
     queue(world, DECEMBER[0], user=ADA, arguments=["--quick"])
     queue(world, DECEMBER[1], user=OLGA)
     drain(world)
@@ -125,6 +130,17 @@ def test_a_backfill_is_shown_survives_a_pause_and_a_deployment_and_can_be_cancel
     world.fail_over()
     drain(world)
     assert days(world) == DECEMBER[:1]
+
+
+def test_a_new_time_zone_keeps_the_dates_of_queued_runs_and_warns_about_failures(world):
+    world.deploy(zone="Asia/Tokyo")
+    queue(world, TEN_DAYS)
+    world.at("01:00")
+    world.finish("FAILED")
+    assert world.deploy(zone="Asia/Seoul")["warning"] == ""
+    assert "from 2026-12-01 to 2026-11-30" in world.deploy(zone="UTC")["warning"]
+    drain(world)
+    assert days(world) == DECEMBER
 
 
 def test_a_restored_backfill_does_not_run_again(world):
@@ -218,6 +234,21 @@ def test_failed_selects_the_failed_and_missed_days_of_a_range_once(world):
     assert failed_days(world) == [] and len(days(world)) == 10
 
 
+@pytest.mark.parametrize("expression", ["0 1 * * *", "0 3 * * *"])
+def test_a_new_expression_hides_no_missed_day(world, expression):
+    missed = ["2027-01-01", "2027-01-02", "2027-01-03"]
+    world.deploy()
+    drain(world, "02:00", 4)
+    world.set_clock("04:00", 4)
+    world.deploy(expression)
+    queue(world, failed=True)
+    drain(world, "04:00", 4, failing=missed)
+    assert sorted(set(days(world)[1:])) == sorted(set(failed_days(world))) == missed
+    queue(world, failed=True)
+    drain(world, "04:00", 4)
+    assert failed_days(world) == []
+
+
 def test_failed_warns_about_failures_that_the_history_has_dropped(world, monkeypatch):
     monkeypatch.setattr(history, "RECENT_RESULTS", 2)
     monkeypatch.setattr(history, "MAX_RESULTS", 6)
@@ -254,6 +285,22 @@ def test_wait_fails_after_a_cancellation(world, capsys):
     assert world.sparkd("schedule", "run", "nightly", "--for", TEN_DAYS, "--wait") == 1
     colleague.join()
     assert "no result for 10 runs" in capsys.readouterr().err
+
+
+def test_wait_reports_once_that_the_leader_rejects_the_queued_runs(stopped_world, monkeypatch, capsys):
+    world = stopped_world
+    world.policy = Policy(queues=(Queue("default"), Queue("etl")))
+    world.start()
+    world.deploy(properties={QUEUE_PROPERTY: "etl"})
+    queue(world, TEN_DAYS, "id")
+    world.policy = Policy(queues=(Queue("default"),))
+    world.fail_over()
+    world.at("01:00")
+    between_polls = [lambda: None, lambda: world.client().cancel_schedule_runs("nightly")]
+    monkeypatch.setattr(schedule_runs, "new_request_id", lambda: "id")
+    monkeypatch.setattr(schedule_runs, "time", SimpleNamespace(sleep=lambda _: between_polls.pop(0)()))
+    assert world.sparkd("schedule", "run", "nightly", "--for", TEN_DAYS, "--wait") == 1
+    assert capsys.readouterr().err.count("warning: the leader rejects the runs") == 1
 
 
 def test_a_signal_cancels_a_followed_run_that_is_still_queued(world):
