@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -11,7 +12,7 @@ from ..core import job_options
 from ..core.schedules import Backfill, Peak, Result, Schedule
 from ..core.states import DriverState
 from ..core.values import Json
-from . import cron, history, placeholders, rules, submission
+from . import cron, history, limits, placeholders, rules, submission
 from .rules import Context
 from .submission import Difference
 
@@ -182,8 +183,12 @@ def _warn_about_moved_failures(previous: Schedule, changed: Schedule) -> str:
 
 def format_time(schedule: Schedule, unix_s: int) -> str:
     """Return a time in the schedule's zone, or in UTC if the leader does not know that zone."""
+    return _format_in_zone(schedule.time_zone, unix_s)
+
+
+def _format_in_zone(zone: str, unix_s: int) -> str:
     try:
-        return cron.local_time(schedule.time_zone, unix_s).isoformat()
+        return cron.local_time(zone, unix_s).isoformat()
     except cron.CronError:
         return datetime.fromtimestamp(unix_s, UTC).isoformat()
 
@@ -195,11 +200,17 @@ def _next_times(schedule: Schedule, context: Context) -> list[int]:
 
 
 def _describe_run(schedule: Schedule, result: Result, context: Context) -> Run:
+    return _build_run(schedule.time_zone, result, result.state or context.cluster.drivers[result.driver_id].state.value)
+
+
+# Each refresh of the web UI and each scrape of the metrics describes the histories of all schedules, which rarely change.
+@functools.lru_cache(maxsize=limits.MAX_SCHEDULES * history.MAX_RESULTS)
+def _build_run(zone: str, result: Result, state: str) -> Run:
     return Run(
-        scheduled_time=format_time(schedule, result.scheduled_s),
-        state=result.state or context.cluster.drivers[result.driver_id].state.value,
+        scheduled_time=_format_in_zone(zone, result.scheduled_s),
+        state=state,
         driver_id=result.driver_id,
-        first_missed_time=None if result.first_s is None else format_time(schedule, result.first_s),
+        first_missed_time=None if result.first_s is None else _format_in_zone(zone, result.first_s),
         manual=result.manual,
         ended_ms=result.ended_ms,
         request=result.request,
