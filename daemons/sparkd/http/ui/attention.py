@@ -102,8 +102,8 @@ def _schedule_item(cluster: Cluster, status: Status, causes: FailureCauses, now_
     if run is None:
         label = "BLOCKED" if status.state == "BLOCKED" else "LATE" if problems[0].code == "schedule_late" else "PROBLEM"
         return Item("schedule", status.name, status.name, link, label, Cause(problem_text))
-    others = len(status.failures) - 1
-    note = "; ".join(filter(None, (problem_text, f"{others} more failed or missed" if others else "")))
+    others = f"The history has {len(status.failures)} unrepaired failures." if len(status.failures) > 1 else ""
+    note = f"{ui_format.sentence(problem_text)} {others}".strip()
     run_link = _driver_link(run.driver_id) if cluster.driver(run.driver_id) else ""
     cause = schedule_views.cause_of(cluster, run, causes)
     return Item("schedule", status.name, status.name, link, run.state, cause, run.ended_ms or 0, run, run_link, note)
@@ -148,7 +148,7 @@ def _failure_item(same_name: Sequence[Job], causes: FailureCauses) -> Item:
         cause = causes.get(entity, job.applications)
     else:
         cause = Cause(ui_format.shorten(entity.executor_failure or entity.message, CAUSE_LENGTH))
-    return _job_item(job, job.state, cause, entity.ended_ms, f"{len(earlier)} more failed with this name" if earlier else "")
+    return _job_item(job, job.state, cause, entity.ended_ms, f"{len(earlier)} more failed with this name." if earlier else "")
 
 
 def _stuck_jobs(cluster: Cluster, jobs: JobList, now_ms: int) -> Steps[list[Item]]:

@@ -18,6 +18,7 @@ from ...util.tasks import Tasks
 from ..interfaces import MasterInterface
 from ..log_relay import stderr_tail
 from . import formatting as ui_format
+from .views import exit_words
 
 #: The number of logs that are fetched at a time. The leader searches each log on its event loop.
 MAX_FETCHES = 3
@@ -46,7 +47,8 @@ def recorded_cause(driver: Driver, applications: Sequence[Application] = ()) -> 
     """Return what the leader has recorded about the end of a driver. An executor's failure usually explains the driver's exit."""
     if driver.killed_by:
         return f"killed by {ui_format.shorten(driver.killed_by, CAUSE_LENGTH)}"
-    parts = (driver.message.rstrip("."), executor_failures.of_driver(driver, applications))
+    message = driver.message or f"exit code {exit_words(driver.exit_code) or 'unknown'}"
+    parts = (message.rstrip("."), executor_failures.of_driver(driver, applications))
     return ui_format.shorten(". ".join(filter(None, parts)), CAUSE_LENGTH)
 
 

@@ -356,6 +356,7 @@ class MasterPages:
             "schedule": schedule,
             "submission": visible_settings(cluster.schedules[name], request),
             "history": schedule_views.build_history(cluster, schedule, self.causes, wall_ms()),
+            "failure_codes": schedule_views.FAILURE_CODES,
             "may_operate": self.pages.settings.kill_enabled and may_operate(identity_of(request), schedule.owner),
         }
         return (yield from self._render(request, "schedule.html.j2", values))

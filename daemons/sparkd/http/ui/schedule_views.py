@@ -106,15 +106,17 @@ class Bar:
 class History:
     """The runs of a schedule, in the order of their starts, and their bars in the order of their scheduled times. Both are newest first.
 
-    run_now is None while the newest occurrence already has an active or a queued run.
+    scale_ms: the duration at the top of the chart. failure: the run that makes the schedule unhealthy.
+    run_now: None while the newest occurrence already has an active or a queued run.
     """
 
     rows: Sequence[RunRow]
     bars: Sequence[Bar]
-    longest_ms: int
+    scale_ms: int
     median_ms: int | None
     succeeded: int
     ended: int
+    failure: RunRow | None
     run_now: RunForm | None
 
 
@@ -148,11 +150,19 @@ def build_history(cluster: Cluster, status: Status, causes: FailureCauses, now_m
     if not status.reason:  # The schedule is neither blocked nor waiting for the start of a run.
         (newest_s,) = backfills.select_times(schedule, backfills.Request(id=""), now_ms // 1000)
         run_now = form(None, format_time(schedule, newest_s))
-    longest_ms = max((row.duration_ms or 0 for row in rows), default=0)
+    scale_ms = _round_scale(max((row.duration_ms or 0 for row in rows), default=0))
     successes = [run for run in status.runs if run.state == DriverState.FINISHED]
     durations = [run.duration_ms for run in successes if run.duration_ms is not None]
     median_ms = int(statistics.median(durations)) if durations else None
-    return History(rows, _bars(rows, longest_ms), longest_ms, median_ms, len(successes), sum(not row.active for row in rows), run_now)
+    failure = next(row for row in rows if row.run == status.failures[-1]) if has_current_failure(status) else None
+    ended = sum(not row.active for row in rows)
+    return History(rows, _bars(rows, scale_ms), scale_ms, median_ms, len(successes), ended, failure, run_now)
+
+
+def _round_scale(longest_ms: int) -> int:
+    """Round a duration up to an even number of hours, minutes or seconds, so that the middle of the scale is also a round number."""
+    unit_ms = next((unit_ms for unit_ms in (3_600_000, 60_000) if longest_ms > 2 * unit_ms), 1000)
+    return 2 * unit_ms * math.ceil(longest_ms / (2 * unit_ms))
 
 
 def _request_id(status: Status, time: str) -> str:
@@ -164,7 +174,7 @@ def _request_id(status: Status, time: str) -> str:
     return f"web {status.deployed_ms} {time} {previous}"
 
 
-def _bars(rows: Sequence[RunRow], longest_ms: int) -> list[Bar]:
+def _bars(rows: Sequence[RunRow], scale_ms: int) -> list[Bar]:
     ordered = sorted(rows, key=lambda row: time_ms(row.run), reverse=True)
     step = math.ceil(len(ordered) / AXIS_LABELS)
     shows_clock = len({row.run.scheduled_time[11:16] for row in ordered}) > 1
@@ -172,6 +182,6 @@ def _bars(rows: Sequence[RunRow], longest_ms: int) -> list[Bar]:
     for position, row in enumerate(ordered):
         moment = datetime.fromisoformat(row.run.scheduled_time)
         label = (f"{moment:%b} {moment.day}", f"{moment:%H:%M}") if shows_clock else (f"{moment:%b} {moment.day}",)
-        percent = 100.0 if row.run.state == MISSED else max(MIN_BAR_PERCENT, ui_format.percent(row.duration_ms or 0, longest_ms))
+        percent = 100.0 if row.run.state == MISSED else max(MIN_BAR_PERCENT, ui_format.percent(row.duration_ms or 0, scale_ms))
         bars.append(Bar(row, percent, label if position % step == 0 else ()))
     return bars
