@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import os
 import re
-import shutil
 import threading
 import time
 from collections.abc import Callable, Coroutine, Iterator
@@ -18,7 +16,7 @@ import http_fakes
 import pytest
 from aiohttp import web
 from cluster_helpers import leading
-from playwright.sync_api import BrowserContext, Page, expect, sync_playwright
+from playwright.sync_api import BrowserContext, Page, expect
 from schedule_world import World
 from secure_web import PASSWORDS, SecureWeb
 from ui_harness import STAGE, FakeMaster, FakeStatusApi, FakeWorker, Served, UiHarness, busy_cluster, serve, shared_cluster, spark_cluster
@@ -36,10 +34,6 @@ from sparkd.up import LocalCluster, Shape
 
 T = TypeVar("T")
 
-ARGUMENTS = (
-    "--headless --no-sandbox --disable-gpu --disable-quic --no-first-run"
-    " --disable-background-networking --disable-component-update --disable-sync"
-)
 #: Timeout in milliseconds. It is generous because these tests measure no timing and the machine may be busy.
 TIMEOUT_MS = 30_000
 
@@ -122,38 +116,6 @@ def loop() -> Iterator[Loop]:
     here = Loop()
     yield here
     here.close()
-
-
-@pytest.fixture(scope="module")
-def browser(tmp_path_factory: pytest.TempPathFactory) -> Iterator[BrowserContext]:
-    """One Chromium with an empty profile for all tests of this module."""
-    chromium = os.environ.get("CHROMIUM") or shutil.which("chromium")
-    if chromium is None:
-        pytest.skip("no Chromium: apt-get install chromium, or set CHROMIUM to one")
-    with sync_playwright() as playwright:
-        context = playwright.chromium.launch_persistent_context(
-            tmp_path_factory.mktemp("profile"),
-            executable_path=chromium,
-            headless=True,
-            args=ARGUMENTS.split(),
-            viewport={"width": 1280, "height": 800},
-        )
-        context.set_default_timeout(TIMEOUT_MS)
-        expect.set_options(timeout=TIMEOUT_MS)
-        yield context
-        context.close()
-
-
-@pytest.fixture
-def page(browser: BrowserContext) -> Iterator[Page]:
-    """A browser tab. A script error or a content security policy violation fails the test."""
-    tab = browser.new_page()
-    complaints: list[str] = []
-    tab.on("pageerror", lambda error: complaints.append(str(error)))
-    tab.on("console", lambda message: complaints.append(message.text) if "Content Security Policy" in message.text else None)
-    yield tab
-    tab.close()
-    assert complaints == []
 
 
 def mark(page: Page) -> None:

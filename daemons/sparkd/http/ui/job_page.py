@@ -9,8 +9,8 @@ from ...core.entities import Driver
 from ...core.schedules import TIME_VARIABLE
 from ...core.values import SCHEDULE_VARIABLE
 
-#: Describes each value of Attempt.end. A record does not say whether a past attempt has failed or was replaced.
-_PAST_STATES = {"": "ENDED", "unconfirmed": "UNKNOWN", "given up": "GIVEN UP"}
+#: Describes each value of Attempt.end. A record does not say whether a retried attempt has failed or was lost.
+_PAST_STATES = {"": "RETRIED", "unconfirmed": "UNKNOWN", "given up": "GIVEN UP"}
 
 
 @dataclass(frozen=True, slots=True)
