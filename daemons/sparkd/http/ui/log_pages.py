@@ -7,6 +7,7 @@ Source of the parameters: org.apache.spark.deploy.worker.ui.LogPage.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -123,7 +124,7 @@ def describe_gaps(start: LogPart) -> list[str]:
     if start.is_copy and found.begin:
         kept, total = ui_format.size(found.total - found.begin), ui_format.size(found.total)
         sentences.append(
-            f"This is only a part of the log. The worker cannot provide it, and the masters' copy has the last {kept} of {total}."
+            f"This is only a part of the log. The worker cannot provide the log, and the masters' copy has the last {kept} of {total}."
         )
     elif found.begin:
         missing = ui_format.size(found.begin)
@@ -191,8 +192,10 @@ async def _whole(open_log: OpenLog, disposition: str, request: web.Request) -> w
     response = web.StreamResponse(headers=TEXT_HEADERS)
     response.headers["Content-Disposition"] = f'{disposition}; filename="{file_name(log.name, is_complete=not gaps)}"'
     response.content_length = len(preface) + start.found.total - start.found.begin
-    await response.prepare(request)
-    if request.method != "HEAD":
+    if request.method == "HEAD":
+        return response
+    with contextlib.suppress(ConnectionError):  # The client has cancelled the download.
+        await response.prepare(request)
         await response.write(preface)
         if not await _copy(log, start.found.begin, start.found.total, response):
             request.protocol.force_close()  # The body is shorter than its Content-Length, so the client reports a failure.

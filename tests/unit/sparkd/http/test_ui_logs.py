@@ -11,6 +11,7 @@ from pathlib import Path
 
 import aiohttp
 import pytest
+from async_polling import until
 from http_fakes import WORKER, Client, FakeMaster, FakeWorker, report, serving
 from ui_reading import visible
 
@@ -148,6 +149,16 @@ async def test_a_download_holds_only_a_few_reads_in_memory(site: Site, server: s
         tracemalloc.stop()
     assert received == 256 * READ_BYTES + 2 * len(PARTS[0])
     assert peak < received / 8
+
+
+async def test_a_cancelled_download_stops_without_an_error(site: Site, caplog: pytest.LogCaptureFixture) -> None:
+    with (site.worker.directory / "stdout").open("ab") as file:
+        file.truncate(4096 * READ_BYTES)
+    async with site.get("leader", "download") as response:
+        await response.content.readexactly(READ_BYTES)
+        response.close()
+    await until(lambda: not site.leader_client.running._runners[0].server.connections)
+    assert [record.getMessage() for record in caplog.records if record.levelname == "ERROR"] == []
 
 
 async def test_a_standby_serves_no_log(site: Site) -> None:
