@@ -16,10 +16,23 @@ import http_fakes
 import pytest
 from aiohttp import web
 from cluster_helpers import leading
+from contrast import low_contrast_text
 from playwright.sync_api import BrowserContext, Page, expect
 from schedule_world import World
 from secure_web import PASSWORDS, SecureWeb
-from ui_harness import STAGE, FakeMaster, FakeStatusApi, FakeWorker, Served, UiHarness, busy_cluster, serve, shared_cluster, spark_cluster
+from ui_harness import (
+    STAGE,
+    FakeMaster,
+    FakeStatusApi,
+    FakeStderr,
+    FakeWorker,
+    Served,
+    UiHarness,
+    busy_cluster,
+    serve,
+    shared_cluster,
+    spark_cluster,
+)
 
 from sparkd import cli
 from sparkd.coordination.api import MasterAddress
@@ -37,37 +50,10 @@ T = TypeVar("T")
 #: Timeout in milliseconds. It is generous because these tests measure no timing and the machine may be busy.
 TIMEOUT_MS = 30_000
 
-#: A script that lists text whose contrast with its background is below 4.5 (WCAG 2.1, 1.4.3), as "text: ratio".
-CONTRAST = """() => {
-  const canvas = document.createElement("canvas").getContext("2d", { willReadFrequently: true });
-  const parse = (text) => {
-    canvas.clearRect(0, 0, 1, 1);
-    canvas.fillStyle = text;
-    canvas.fillRect(0, 0, 1, 1);
-    const data = canvas.getImageData(0, 0, 1, 1).data;
-    return [...data].map((value) => value / 255);
-  };
-  const luminance = ([r, g, b]) => [[r, .2126], [g, .7152], [b, .0722]]
-    .reduce((sum, [v, weight]) => sum + weight * (v <= .03928 ? v / 12.92 : ((v + .055) / 1.055) ** 2.4), 0);
-  const found = [];
-  for (const element of document.querySelectorAll("body *")) {
-    const words = [...element.childNodes].filter((node) => node.nodeType === 3).map((node) => node.nodeValue.trim()).join(" ");
-    if (!words.trim() || !element.checkVisibility()) continue;
-    let behind = element;
-    while (behind && parse(getComputedStyle(behind).backgroundColor)[3] < 1) behind = behind.parentElement;
-    const colours = [getComputedStyle(element).color, getComputedStyle(behind || document.body).backgroundColor];
-    const two = colours.map((colour) => luminance(parse(colour)));
-    const ratio = (Math.max(...two) + .05) / (Math.min(...two) + .05);
-    if (ratio < 4.5) found.push(`${words}: ${ratio.toFixed(2)}`);
-  }
-  return found;
-}"""
 
-
-def low_contrast_text(page: Page) -> list[str]:
-    # After a click, Playwright can find the new page's text before the stylesheet has loaded.
-    page.wait_for_load_state("load")
-    return page.evaluate(CONTRAST)
+@pytest.fixture(autouse=True)
+def fake_stderr(monkeypatch: pytest.MonkeyPatch) -> FakeStderr:
+    return FakeStderr(monkeypatch)
 
 
 class Loop:
@@ -475,6 +461,22 @@ def test_follow_mode_navigates_to_the_new_leader(page: Page, loop: Loop) -> None
     pair.fail_over()
     page.wait_for_url(f"{pair.served[1].url}/#follow")
     expect(page.locator(".headline .state")).to_have_text("ALIVE")
+
+
+@pytest.mark.parametrize("stop", [False, True])
+def test_follow_mode_survives_a_click_until_it_is_stopped(page: Page, loop: Loop, stop: bool) -> None:
+    pair = Pair(loop)
+    page.goto(pair.served[0].url + "/#follow")
+    page.locator(f'tr[data-key="{pair.driver_id}"] th a').click()
+    page.wait_for_url(f"{pair.served[0].url}/driver/?driverId={pair.driver_id}")
+    expect(page.locator("#live")).to_have_text("live")
+    if stop:
+        page.get_by_role("button", name="Stop following the leader").click()
+    pair.fail_over()
+    if stop:
+        expect(page.locator("#follow-leader")).to_be_visible()
+    else:
+        page.wait_for_url(f"{pair.served[1].url}/driver/?driverId={pair.driver_id}#follow")
 
 
 def test_follow_appends_new_log_output(page: Page, loop: Loop) -> None:
