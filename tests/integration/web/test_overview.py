@@ -79,7 +79,7 @@ def test_the_first_screen_has_the_failed_run_and_no_row_is_cut(page: Page, world
 
 
 def test_the_kill_dialog_names_the_job(page: Page, world: World) -> None:
-    driver_id = world.client().submit({"kind": "command", "argv": ["true"], "name": "<b>orders</b>"}, "id")["id"]
+    driver_id = world.client().submit({"kind": "command", "argv": ["true"], "name": "<b>orders</b>"}, "id")
     for path in ("/", f"/driver/?driverId={driver_id}"):
         page.goto(world.leader.address().web_ui + path)
         page.get_by_role("button", name="Kill").click()
