@@ -13,6 +13,7 @@ import aiohttp
 import pytest
 from async_polling import until
 from http_fakes import WORKER, Client, FakeMaster, FakeWorker, report, serving
+from polling import DEADLINE_S
 from ui_reading import visible
 
 from sparkd.core.events import SubmitDriver, WorkerRegistered
@@ -127,7 +128,7 @@ async def test_an_interrupted_download_fails(site: Site, server: str, deleted: t
     reader, writer = await asyncio.open_connection(address.host, address.port)
     with contextlib.closing(writer):
         writer.write(f"GET {address.raw_path_qs} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
-        assert b"[sparkd: The transfer has failed" in (await reader.read())[-400:]
+        assert b"[sparkd: The transfer has failed" in (await asyncio.wait_for(reader.read(), DEADLINE_S))[-400:]
 
 
 @both_servers
