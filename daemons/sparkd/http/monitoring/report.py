@@ -18,7 +18,7 @@ from ...core.values import Json, WorkerInfo
 from ...settings import TlsFiles
 from ...shared import health_metrics
 from ...util.clock import wall_ms
-from .. import log_relay
+from .. import log_relay, workers_file
 from ..interfaces import MasterInterface
 from ..pacing import Pacer
 from ..proxy import upstream
@@ -114,15 +114,9 @@ async def _query_worker(session: aiohttp.ClientSession, tls: TlsFiles | None, wo
 
 
 def _read_workers_file(path: Path | None) -> dict[str, Json]:
-    """Return the report's fields for conf/workers. Each report reads the file, because adding a worker restarts no master."""
-    if path is None:
-        return {}
+    """Return the report's fields for conf/workers."""
     try:
-        lines = path.read_text(encoding="utf-8-sig", errors="replace").splitlines()
-    except FileNotFoundError:
-        return {}
+        entries = workers_file.read_entries(path)
     except OSError as error:
         return {"expected_workers_error": f"{path}: {error.strerror}"}
-    # Spark's scripts pass each entry to ssh, so an entry can start with a user name.
-    hosts = [line.partition("#")[0].strip().rpartition("@")[2] for line in lines]
-    return {"expected_workers": list(filter(None, hosts))}
+    return {} if entries is None else {"expected_workers": list(entries)}

@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
-from itertools import islice
 from urllib.parse import urlencode
 
 from ...core.cluster import Cluster
 from ...core.crash_loop import in_crash_loop
 from ...core.entities import Driver, Worker
+from ...core.expected_workers import ListedWorker, in_service, missing_hosts
+from ...core.features import BACKFILLS
 from ...core.states import DriverState, WorkerState
 from ...core.values import SCHEDULE_VARIABLE
 from ...schedules.status import Run, Status
 from ..jobs import Job, JobList
-from ..steps import Budget, Steps
+from ..steps import Budget, Steps, convert
 from . import formatting as ui_format
 from . import schedule_views
 from .failure_causes import CAUSE_LENGTH, Cause, FailureCauses
@@ -25,9 +26,10 @@ RECENT_MS = 24 * 3600 * 1000
 ROWS_PER_KIND = 4
 #: Only this many of the oldest queued jobs are compared with the workers' sizes. A job that cannot run becomes the oldest over time.
 CHECKED_QUEUED_JOBS = 100
-#: Estimated CPU costs (see steps.py) of reading a job's state, and of comparing its size with the workers' sizes.
+#: Estimated CPU costs (see steps.py) of reading a job's state, of comparing its size with the workers' sizes, and of checking a worker.
 STATE_UNITS = 3
 SIZE_UNITS = 150
+WORKER_UNITS = 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,8 +58,8 @@ class Group:
     more_link: str
 
 
-def find_groups(cluster: Cluster, jobs: JobList, schedules: Sequence[Status], causes: FailureCauses, now_ms: int) -> Steps[list[Group]]:
-    """Return the groups that have rows."""
+def find_job_groups(cluster: Cluster, jobs: JobList, schedules: Sequence[Status], causes: FailureCauses, now_ms: int) -> Steps[list[Group]]:
+    """Return the groups of schedules and jobs that have rows."""
     troubled = [status for status in schedules if is_troubled(status, now_ms)]
     troubled.sort(key=lambda status: schedule_views.time_ms(status.failures[-1]) if status.failures else now_ms, reverse=True)
     schedule_items = [_schedule_item(cluster, status, causes, now_ms) for status in troubled[:ROWS_PER_KIND]]
@@ -65,13 +67,10 @@ def find_groups(cluster: Cluster, jobs: JobList, schedules: Sequence[Status], ca
     failed = yield from _recent_failures(cluster, jobs.completed, now_ms)
     failed_items = [_failure_item(same_name, causes) for same_name in failed[:ROWS_PER_KIND]]
     stuck = yield from _stuck_jobs(cluster, jobs, now_ms)
-    yield
-    workers = list(islice(_worker_items(list(cluster.workers.values())), ROWS_PER_KIND + 1))
     groups = [
         _group(schedule_items, len(troubled), "More schedules", "./#schedules"),
         _group(failed_items, len(failed), "More failed jobs", "./?state=FAILED"),
         _group(stuck, len(stuck), "More jobs that cannot run", "./#drivers" if jobs.running else "./#queue"),
-        _group(workers, len(workers), "More workers", "./#workers"),
     ]
     return [group for group in groups if group.items]
 
@@ -175,27 +174,65 @@ def _stuck_item(cluster: Cluster, job: Job, now_ms: int) -> Item | None:
     return None
 
 
-# Workers
+# Hosts
 
 
 def _is_lost(worker: Worker | None) -> bool:
     return worker is None or worker.state is WorkerState.DEAD
 
 
-def _worker_items(workers: Sequence[Worker]) -> Iterator[Item]:
-    """Yield the lost and the excluded workers, except those that an operator has taken out of service or that have a successor."""
-    alive = {(worker.info.host, worker.info.web_ui) for worker in workers if worker.state is WorkerState.ALIVE}
-    for worker in workers:
-        if worker.info.drained or worker.info.decommissioned:
-            continue
-        if worker.state is WorkerState.ALIVE:
-            if worker.set_aside:
-                yield _worker_item(worker, "EXCLUDED", f"The worker gets no new work: {worker.set_aside}")
-        elif (worker.info.host, worker.info.web_ui) not in alive:
-            problem = "has stopped sending heartbeats" if worker.state is WorkerState.DEAD else "is not connected to the leader"
-            yield _worker_item(worker, worker.state, f"The worker {problem}. Check its host and its service.", worker.last_heartbeat_ms)
+def find_host_groups(cluster: Cluster, expected_hosts: Collection[str] | None, master_count: int | None) -> Steps[list[Group]]:
+    """Return a group if a master or a worker needs attention. `master_count` is None if the election does not list its masters."""
+    workers = dict(cluster.workers)
+    listed = yield from convert(list(workers.values()), _listed_worker, lambda _: WORKER_UNITS, Budget())
+    items = []
+    if master_count is not None and master_count < (expected_count := _expected_master_count(workers.values())):
+        items.append(_missing_masters_item(master_count, expected_count))
+    if hosts := missing_hosts(listed, expected_hosts):
+        items.append(_missing_hosts_item(hosts))
+    yield
+    troubled = [worker for worker in in_service(listed, expected_hosts) if worker.state != WorkerState.ALIVE or worker.exclusion]
+    items += [_worker_item(worker, workers[worker.id]) for worker in troubled[: ROWS_PER_KIND + 1]]
+    return [_group(items, len(items), "More workers", "./#workers")] if items else []
 
 
-def _worker_item(worker: Worker, label: str, text: str, at_ms: int = 0) -> Item:
+def _listed_worker(worker: Worker) -> ListedWorker:
+    info = worker.info
+    return ListedWorker(info.id, info.host, worker.state, info.web_ui, worker.registered_ms, info.drained, worker.set_aside)
+
+
+def _expected_master_count(workers: Iterable[Worker]) -> int:
+    """Return the number of masters that all connected workers expect, or 0.
+
+    Older standbys do not count, because the leader may not list them. Only a worker with the feature BACKFILLS reports such standbys.
+    """
+    reporters = [worker.info for worker in workers if worker.connected and BACKFILLS in worker.info.features]
+    return min(((info.masters or 0) - len(info.standby_features) for info in reporters), default=0)
+
+
+def _missing_masters_item(count: int, expected_count: int) -> Item:
+    missing = expected_count - count
+    text = f"The workers are configured with {expected_count} masters, but the election has only {count}."
+    name = "Standby" if missing == 1 else f"{missing} standbys"
+    return Item("master", "missing", name, "./#masters", "MISSING", Cause(text), note="Run sparkd check for the address.")
+
+
+def _missing_hosts_item(hosts: Sequence[str]) -> Item:
+    """Return one row that names all hosts, because the table of the workers has no row for them."""
+    text = f"The leader lists no worker on {', '.join(hosts)}."
+    name = hosts[0] if len(hosts) == 1 else f"{len(hosts)} hosts"
+    note = "Each host in conf/workers needs a worker. Repair or remove the host."
+    return Item("worker", "missing", name, "./#workers", "MISSING", Cause(text), note=note)
+
+
+def _worker_item(listed: ListedWorker, worker: Worker) -> Item:
+    label, at_ms = listed.state, 0
+    if listed.state == WorkerState.ALIVE:
+        label, text = "EXCLUDED", f"The worker gets no new work: {listed.exclusion}"
+    elif listed.state == WorkerState.DECOMMISSIONED:
+        text = "The worker gets no new work until its service is restarted."
+    else:
+        problem = "has stopped sending heartbeats" if listed.state == WorkerState.DEAD else "is not connected to the leader"
+        text, at_ms = f"The worker {problem}. Check its host and its service.", worker.last_heartbeat_ms
     link = f"./?{urlencode({'find': worker.id})}#workers"
     return Item("worker", worker.id, worker.address, link, label, Cause(ui_format.shorten(text, CAUSE_LENGTH)), at_ms)

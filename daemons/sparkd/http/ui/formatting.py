@@ -40,6 +40,7 @@ _TONES: Final = {
     "CANNOT RUN": "bad",
     "CRASH LOOP": "bad",
     "EXCLUDED": "bad",
+    "MISSING": "bad",
     "DEAD": "bad",
     "LOST": "bad",
     "FAILED": "bad",

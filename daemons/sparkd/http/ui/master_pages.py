@@ -19,7 +19,7 @@ from urllib.parse import quote, urlsplit
 
 from aiohttp import web
 
-from ...core import diagnosis, executor_failures, job_options, measurements
+from ...core import diagnosis, executor_failures, expected_workers, job_options, measurements
 from ...core.cluster import Cluster
 from ...core.effects import Answer
 from ...core.entities import Application, Driver
@@ -29,7 +29,7 @@ from ...errors import NotAlive, NotDurable, repeat_advice
 from ...schedules.status import Status
 from ...shared.secret_keys import redact_settings
 from ...util.clock import wall_ms
-from .. import scope, views
+from .. import scope, views, workers_file
 from ..interfaces import MasterInterface
 from ..jobs import Job, JobList, find_job, job_row
 from ..live import add_leader, add_live, master_event, masters_mark
@@ -83,7 +83,7 @@ def add_master_routes(app: web.Application, daemon: MasterInterface, sessions: S
     pacer_of(app)
     if sessions is not None:
         LoginPages(daemon, ui.pages, sessions).add(app)
-    app.router.add_get("/", ui.handler(ui.index))
+    app.router.add_get("/", ui.index_handler())
     for path, page in (
         ("/app", ui.job_handler(ui.application, "appId")),
         ("/driver", ui.job_handler(ui.driver, "driverId")),
@@ -182,6 +182,7 @@ class MasterPages:
         self.progress = progress
         self.stderr = StderrCache(partial(stderr_tail, daemon))
         self.causes = FailureCauses(daemon)
+        self._expected_hosts: set[str] | None = None
         self._cache: OrderedDict[tuple[object, ...], CachedPage] = OrderedDict()
 
     def handler(self, make: Callable[[web.Request], Steps[web.Response]]) -> Handler:
@@ -193,6 +194,20 @@ class MasterPages:
 
         async def handle(request: web.Request) -> web.StreamResponse:
             await self.pages.load()
+            return await respond(request)
+
+        return handle
+
+    def index_handler(self) -> Handler:
+        """Return the handler of the overview. It reads conf/workers before it builds the page."""
+        respond = self.handler(self.index)
+
+        async def handle(request: web.Request) -> web.StreamResponse:
+            try:
+                entries = await asyncio.to_thread(workers_file.read_entries, self.daemon.settings.workers_file)
+            except OSError:  # `sparkd check` reports an unreadable file.
+                entries = None
+            self._expected_hosts = None if entries is None else expected_workers.hosts_in([entries])
             return await respond(request)
 
         return handle
@@ -326,8 +341,12 @@ class MasterPages:
                 (troubled if attention.is_troubled(status, now_ms) else others).append(status)
             yield
         page = _page_of(request, troubled + others, ui_views.JOB_ROWS, "schedules")
+        lists_masters = self.daemon.settings.recovery.mode in ("ZOOKEEPER", "FILESYSTEM")
+        master_count = len({master.url for master in self.daemon.masters()}) if lists_masters else None
+        groups = yield from attention.find_job_groups(cluster, jobs, statuses, self.causes, now_ms)
+        groups += yield from attention.find_host_groups(cluster, self._expected_hosts, master_count)
         return {
-            "attention": (yield from attention.find_groups(cluster, jobs, statuses, self.causes, now_ms)),
+            "attention": groups,
             "schedule_states": Counter(status.state for status in statuses),
             "schedules": page.of(tuple((status, schedule_views.latest_run(status)) for status in page.rows)),
         }

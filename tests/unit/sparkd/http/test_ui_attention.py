@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import unicodedata
 from dataclasses import replace
+from pathlib import Path
 from urllib.parse import quote
 
 import pytest
@@ -13,6 +14,7 @@ from ui_harness import FakeMaster, FakeStderr, UiHarness
 from ui_reading import page, request, row, ui_session, visible
 
 from sparkd.core import events
+from sparkd.core.features import BACKFILLS
 from sparkd.core.values import ApplicationDescription, ResourceProfile
 from sparkd.http import search
 from sparkd.http.log_relay import Tail
@@ -105,6 +107,58 @@ def test_a_lost_worker_and_its_job_are_listed_but_a_drained_worker_is_not(harnes
     markup = page(harness)
     assert listed(markup) == [driver_id, lost]
     assert row(markup, f"attention-worker-{lost}").startswith("DEAD spark84:41000")
+
+
+async def overview(master: FakeMaster) -> str:
+    async with ui_session(master) as (session, served), session.get(served.url) as response:
+        return await response.text()
+
+
+def expecting(harness: UiHarness, path: Path) -> FakeMaster:
+    master = FakeMaster(harness)
+    master.settings = replace(master.settings, workers_file=path)
+    return master
+
+
+async def test_a_lost_host_stays_listed_until_it_is_removed(harness: UiHarness, tmp_path: Path) -> None:
+    (healthy,) = harness.cluster.workers
+    lost, drained, removed = (harness.worker(host) for host in ("spark85", "spark86", "spark87"))
+    harness.handle(events.WorkerRegistered(replace(harness.cluster.workers[drained].info, drained=True)))
+    for worker_id in (lost, drained, removed):
+        harness.handle(events.WorkerDisconnected(worker_id))
+    path = tmp_path / "workers"
+    path.write_text("SPARK84\nspark@spark85  # rack 2\nspark86\n")
+    master = expecting(harness, path)
+    assert listed(await overview(master)) == [lost]
+    while lost in harness.cluster.workers:
+        harness.boot_s += 1
+        harness.wall_ms += 1000
+        harness.handle(events.WorkerHeartbeat(healthy, ()))
+        harness.handle(events.Tick())
+    markup = await overview(master)
+    assert listed(markup) == ["missing"] and row(markup, "attention-worker-missing").startswith("MISSING spark85")
+    path.write_text("spark84\nspark86\n")
+    assert "Nothing needs attention" in await overview(master)
+
+
+async def test_all_missing_hosts_are_named(harness: UiHarness, tmp_path: Path) -> None:
+    hosts = [f"<b>{number}" for number in range(2 * attention.ROWS_PER_KIND)]
+    (tmp_path / "workers").write_text("\n".join(hosts))
+    assert ", ".join(hosts) in row(await overview(expecting(harness, tmp_path / "workers")), "attention-worker-missing")
+
+
+async def test_an_unreadable_workers_file_does_not_break_the_page(harness: UiHarness, tmp_path: Path) -> None:
+    assert "Nothing needs attention" in await overview(expecting(harness, tmp_path))
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [({}, ["missing"]), ({"masters": 2}, []), ({"standby_features": {"old:7077": ()}}, []), ({"features": ()}, [])],
+)
+async def test_a_lost_standby_is_listed_but_an_older_standby_is_not(harness: UiHarness, changes: dict, expected: list[str]) -> None:
+    (worker,) = harness.cluster.workers.values()
+    harness.handle(events.WorkerRegistered(replace(worker.info, **{"masters": 3, "features": (BACKFILLS,), **changes})))
+    assert listed(await overview(FakeMaster(harness))) == expected
 
 
 async def test_each_exception_is_fetched_once(harness: UiHarness, fake_stderr: FakeStderr, monkeypatch: pytest.MonkeyPatch) -> None:
