@@ -73,6 +73,7 @@ class FilesystemEngine(LeasedEngine[Term]):
         self.counter = Counter(self.path, "spark.deploy.recoveryDirectory")
         self._worker: files.IoThread | None = None
         self._task: asyncio.Task[None] | None = None
+        self._standbys_task: asyncio.Task[None] | None = None
         self._store: RecoveryDirectory | None = None
         self._ending: RecoveryDirectory | None = None  # The previous store, until the I/O thread has closed it.
         self._writing: threading.Thread | None = None
@@ -99,6 +100,7 @@ class FilesystemEngine(LeasedEngine[Term]):
         self._me, self._listener = me, listener
         self._worker = files.IoThread("sparkd-recovery-directory")
         self._task = asyncio.create_task(restart_on_error(self._run))
+        self._standbys_task = asyncio.create_task(restart_on_error(self._list_standbys))
 
     async def load(self) -> Loaded:
         """Read all records."""
@@ -164,8 +166,9 @@ class FilesystemEngine(LeasedEngine[Term]):
     async def close(self) -> None:
         """Step down and stop the I/O thread."""
         await self.step_down()
-        if self._task is not None:
-            self._task.cancel()
+        for task in (self._task, self._standbys_task):
+            if task is not None:
+                task.cancel()
         if self._worker is not None:
             self._worker.end()
             self._worker = None
@@ -296,10 +299,23 @@ class FilesystemEngine(LeasedEngine[Term]):
         found = await worker.run(partial(read_leader, self.path))
         leader = found[0] if found else None
         self._led_by(leader)
-        if leader is not None:  # Without a leader, the directory may be an empty mount point.
-            await worker.run(partial(self._standbys.update, self._me, is_standby=not self._withdrawn))
         if leader is not None and leader.stale and not self._stale and not self._withdrawn:
             await worker.run(self._successor_file.touch)
+
+    async def _list_standbys(self) -> None:
+        """Update the standbys' files on a separate thread, so that a slow file delays no lease, commit or election."""
+
+        def update(is_standby: bool) -> None:
+            if os.path.lexists(self.path / "leader"):  # Without that file, the directory may be an empty mount point.
+                self._standbys.update(self._me, is_standby)
+
+        thread = files.IoThread("sparkd-standbys")
+        try:
+            while not self._stopped.is_set():
+                await thread.run(partial(update, self._term is None and not self._withdrawn))
+                await wait_until_set(self._stopped, BEAT_S * 0.5)
+        finally:
+            thread.end()
 
     async def _yield_if_unfit(self, worker: files.IoThread) -> None:
         """Release the lock for YIELD_S seconds if this leader has withdrawn, or is stale and a standby has requested the lock."""
@@ -377,7 +393,6 @@ class FilesystemEngine(LeasedEngine[Term]):
                 self._write_leader()
             except OSError as error:  # With a full or read-only disk, commits fail but this master remains the leader.
                 log.debug("event=leader_not_written why=%r", error.strerror)
-            self._standbys.update(self._me, is_standby=False)
         store = self._store
         if store is not None and self._writing is None and store.due(self.clock() - self._last_commit_at > QUIET_S):
             store.begin_files()

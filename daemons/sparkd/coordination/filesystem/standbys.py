@@ -8,6 +8,7 @@ import logging
 from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
+from urllib.parse import urlsplit
 
 from .. import files
 from ..api import MasterAddress
@@ -40,25 +41,45 @@ class Standbys:
 
     def update(self, me: MasterAddress, is_standby: bool) -> None:
         """Rewrite this master's file, or remove it if the master is not a standby. Then read the files of all standbys."""
-        own = self._directory / hashlib.sha256(me.url.encode()).hexdigest()[:16]
+        own = self._directory / _file_name(me)
         try:
             self._directory.mkdir(mode=0o750, exist_ok=True)
             if is_standby:
                 files.replace(own, _encode(me, self._clock()), durable=False)
             else:
                 own.unlink(missing_ok=True)
+        except OSError as error:  # With a full disk, this master can still list the other standbys.
+            log.debug("event=standby_not_written why=%r", error.strerror)
+        try:
             self._read()
-        except OSError as error:  # A full disk must not affect the election.
-            log.debug("event=standbys_not_updated why=%r", error.strerror)
+        except OSError as error:
+            log.debug("event=standbys_not_read why=%r", error.strerror)
 
     def _read(self) -> None:
         seen = {}
         for path in sorted(self._directory.glob("[!.]*")):
-            content = files.read(path, FILE_LIMIT) or b""
-            # A killed standby leaves its file behind, so only a change shows that a standby is running.
-            previous = self._seen.get(path.name, _File(content))
-            seen[path.name] = previous if content == previous.content else _File(content, _decode(content), self._clock() + LISTED_S)
+            try:
+                content = files.read(path, FILE_LIMIT) if path.is_file() else None
+            except OSError:  # On NFS, a file can be replaced between the open and the read.
+                content = None
+            previous = self._seen.get(path.name)
+            if content is not None:
+                seen[path.name] = self._compare(path.name, previous, content)
+            elif previous is not None:
+                seen[path.name] = previous
         self._seen = seen
+
+    def _compare(self, name: str, previous: _File | None, content: bytes) -> _File:
+        """Return a file's new state. A killed standby leaves its file behind, so only a change shows that a standby is running."""
+        if previous is None:
+            return _File(content)
+        if content == previous.content:
+            return previous
+        return _File(content, _decode(name, content), self._clock() + LISTED_S)
+
+
+def _file_name(master: MasterAddress) -> str:
+    return hashlib.sha256(master.url.encode()).hexdigest()[:16]
 
 
 def _encode(me: MasterAddress, beat: float) -> bytes:
@@ -66,14 +87,18 @@ def _encode(me: MasterAddress, beat: float) -> bytes:
     return json.dumps(fields).encode() + b"\n"
 
 
-def _decode(content: bytes) -> MasterAddress | None:
-    """Return the address in a standby's file, or None if the file is invalid."""
+def _decode(name: str, content: bytes) -> MasterAddress | None:
+    """Return the address in a standby's file, or None if the file is invalid or has another standby's address."""
     try:
         value = json.loads(content)
-        host, web_ui, rest = (value[name] for name in ("host", "web_ui", "rest"))
-        port, features = value["port"], tuple(value["features"])
+        host, port, web_ui, rest, features = (value[field] for field in ("host", "port", "web_ui", "rest", "features"))
+        if not isinstance(port, int) or not isinstance(features, list):
+            return None
+        if not all(isinstance(text, str) for text in (host, web_ui, rest, *features)):
+            return None
+        for url in (web_ui, rest):
+            _ = urlsplit(url).port  # The health report fails on a URL for which this raises ValueError.
+        address = MasterAddress(host, port, web_ui, rest, features=tuple(features))
+        return address if name == _file_name(address) else None
     except (ValueError, TypeError, KeyError, RecursionError):
         return None
-    if not all(isinstance(text, str) for text in (host, web_ui, rest, *features)) or not isinstance(port, int):
-        return None
-    return MasterAddress(host, port, web_ui, rest, features=features)

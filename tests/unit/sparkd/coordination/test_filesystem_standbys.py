@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
+import json
+import os
+import threading
+from itertools import count
 from pathlib import Path
 
+import pytest
 from async_polling import until
 from coordination_suite import Master
+from polling import DEADLINE_S
 
 from sparkd.coordination.api import MasterAddress
 from sparkd.coordination.filesystem.engine import FilesystemEngine
@@ -53,3 +60,49 @@ def test_invalid_files_and_an_unusable_directory_are_ignored(tmp_path: Path) -> 
         leader.update(LEADER, is_standby=False)
         assert leader.running == []
     Standbys(tmp_path / "other", lambda: 1.0).update(STANDBY, is_standby=True)
+
+
+@pytest.mark.parametrize("damage", [{"host": "c"}, {"port": 1 << 20}, {"rest": "http://b:x"}, {"web_ui": "http://["}, {"features": "x"}])
+def test_a_damaged_address_is_not_listed(tmp_path: Path, damage: dict[str, object]) -> None:
+    leader = Standbys(tmp_path, lambda: 1.0)
+    Standbys(tmp_path, lambda: 1.0).update(STANDBY, is_standby=True)
+    leader.update(LEADER, is_standby=False)
+    (path,) = tmp_path.iterdir()
+    path.write_text(json.dumps(json.loads(path.read_text()) | damage))
+    leader.update(LEADER, is_standby=False)
+    assert leader.running == []
+
+
+def test_other_entries_do_not_hide_a_standby(tmp_path: Path) -> None:
+    (tmp_path / "directory").mkdir()
+    os.mkfifo(tmp_path / "pipe")
+    leader, standby = Standbys(tmp_path, lambda: 1.0), Standbys(tmp_path, count().__next__)
+    for _ in range(2):
+        standby.update(STANDBY, is_standby=True)
+        leader.update(LEADER, is_standby=False)
+    assert leader.running == [STANDBY]
+
+
+async def test_a_hung_update_delays_no_commit_and_no_election(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    hung, released = set(), threading.Event()
+
+    def hang(_: Standbys, me: MasterAddress, is_standby: bool) -> None:
+        hung.add(me)
+        released.wait()
+
+    monkeypatch.setattr(Standbys, "update", hang)
+    first, second = Master("a"), Master("b")
+    try:
+        for master in (first, second):
+            master.engine = FilesystemEngine(RecoverySettings(mode="FILESYSTEM", directory=tmp_path), master.clock)
+            await master.engine.start(master.address, master)
+            await master.follows(first.address)
+        await until(lambda: len(hung) == 2)
+        await asyncio.wait_for(first.engine.load(), DEADLINE_S)
+        await asyncio.wait_for(first.engine.commit([], "request"), DEADLINE_S)
+        await first.engine.step_down()
+        await second.follows(second.address)
+    finally:
+        released.set()
+        for master in (first, second):
+            await master.engine.close()
