@@ -190,6 +190,8 @@ def find_host_groups(cluster: Cluster, expected_hosts: Collection[str] | None, m
         items.append(_missing_masters_item(master_count, expected_count))
     if hosts := missing_hosts(listed, expected_hosts):
         items.append(_missing_hosts_item(hosts))
+    elif expected_hosts is None and not listed:
+        items.append(Item("worker", "none", "No workers", "./#workers", "MISSING", Cause("No job can run until a worker has registered.")))
     yield
     troubled = [worker for worker in in_service(listed, expected_hosts) if worker.state != WorkerState.ALIVE or worker.exclusion]
     items += [_worker_item(worker, workers[worker.id]) for worker in troubled[: ROWS_PER_KIND + 1]]

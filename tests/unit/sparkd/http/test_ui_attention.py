@@ -141,6 +141,10 @@ async def test_a_lost_host_stays_listed_until_it_is_removed(harness: UiHarness, 
     assert "Nothing needs attention" in await overview(master)
 
 
+def test_a_cluster_without_workers_is_not_healthy() -> None:
+    assert row(page(UiHarness()), "attention-worker-none").startswith("MISSING No workers")
+
+
 async def test_all_missing_hosts_are_named(harness: UiHarness, tmp_path: Path) -> None:
     hosts = [f"<b>{number}" for number in range(2 * attention.ROWS_PER_KIND)]
     (tmp_path / "workers").write_text("\n".join(hosts))
