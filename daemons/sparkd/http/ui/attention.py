@@ -1,4 +1,4 @@
-"""Selects what the overview lists under "Needs Attention". Every function takes the client's view of the cluster."""
+"""Selects what the overview lists under "Needs Attention". Callers pass the client's view of the cluster."""
 
 from __future__ import annotations
 

@@ -42,7 +42,7 @@ class ScheduledRun:
 def scheduled_run(cluster: Cluster, driver: Driver) -> ScheduledRun | None:
     """Return a driver's schedule and scheduled time, or None if no schedule has started the driver."""
     environment = driver.description.environment
-    if not driver.description.is_scheduled or SCHEDULE_VARIABLE not in environment:
+    if not driver.description.is_scheduled:
         return None
     name = environment[SCHEDULE_VARIABLE]
     return ScheduledRun(name, environment.get(TIME_VARIABLE, ""), name in cluster.schedules)
