@@ -109,6 +109,7 @@ class Status:
     problems: tuple[Problem, ...]
     notes: tuple[str, ...]
     failures: tuple[Run, ...]
+    current_failure: Run | None
     backfills: tuple[QueuedRuns, ...]
     due_time: str | None
     next_run_ms: int | None
@@ -128,6 +129,7 @@ def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: Fi
     runs = tuple(_describe_run(schedule, result, context) for result in reversed(schedule.results))
     environment = schedule.submission.get("environment", {})
     failures = history.failures(schedule)
+    current = None if schedule.paused or blocker else history.current_failure(schedule, context.now_s)
     return Status(
         name=schedule.name,
         owner=schedule.owner,
@@ -144,8 +146,9 @@ def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: Fi
         reason=blocker.reason if blocker else _waiting_reason(schedule, context, wait),
         healthy=not problems,
         problems=problems,
-        notes=_note_failures(schedule, failures, context),
+        notes=() if failures == [current] else _note_failures(schedule, failures),
         failures=tuple(_describe_run(schedule, result, context) for result in failures),
+        current_failure=_describe_run(schedule, current, context) if current else None,
         backfills=tuple(_describe_backfill(schedule, backfill) for backfill in schedule.backfills),
         due_time=None if due_s is None else format_time(schedule, due_s),
         next_run_ms=1000 * upcoming[0] if upcoming else None,
@@ -219,9 +222,9 @@ def _describe_backfill(schedule: Schedule, backfill: Backfill) -> QueuedRuns:
     )
 
 
-def _note_failures(schedule: Schedule, failures: list[Result], context: Context) -> tuple[str, ...]:
-    """Return a sentence that lists the failures, unless the only failure is reported as a problem."""
-    if not failures or failures == [history.current_failure(schedule, context.now_s)]:
+def _note_failures(schedule: Schedule, failures: list[Result]) -> tuple[str, ...]:
+    """Return a sentence that lists the failures, if there are any."""
+    if not failures:
         return ()
     times = []
     for result in failures[-NOTED_FAILURES:]:

@@ -88,8 +88,8 @@ def is_troubled(status: Status, now_ms: int) -> bool:
 
 
 def _reported_failure(status: Status, now_ms: int) -> Run | None:
-    if schedule_views.has_current_failure(status):
-        return status.failures[-1]
+    if status.current_failure:
+        return status.current_failure
     return next((run for run in reversed(status.failures) if now_ms - (run.ended_ms or schedule_views.time_ms(run)) < RECENT_MS), None)
 
 

@@ -34,16 +34,11 @@ def time_ms(run: Run) -> int:
     return int(1000 * datetime.fromisoformat(run.scheduled_time).timestamp())
 
 
-def has_current_failure(status: Status) -> bool:
-    """Return whether a failed or missed run makes a schedule unhealthy."""
-    return bool(status.failures) and any(problem.code in FAILURE_CODES for problem in status.problems)
-
-
 def latest_run(status: Status) -> Run | None:
     """Return the newest run for the latest scheduled time. A success for another time does not hide a current failure."""
     latest = max(status.runs, key=lambda run: datetime.fromisoformat(run.scheduled_time), default=None)
-    if latest is not None and latest.state == DriverState.FINISHED and has_current_failure(status):
-        return status.failures[-1]
+    if latest is not None and latest.state == DriverState.FINISHED and status.current_failure:
+        return status.current_failure
     return latest
 
 
@@ -154,7 +149,7 @@ def build_history(cluster: Cluster, status: Status, causes: FailureCauses, now_m
     successes = [run for run in status.runs if run.state == DriverState.FINISHED]
     durations = [run.duration_ms for run in successes if run.duration_ms is not None]
     median_ms = int(statistics.median(durations)) if durations else None
-    failure = next(row for row in rows if row.run == status.failures[-1]) if has_current_failure(status) else None
+    failure = next((row for row in rows if row.run == status.current_failure), None)
     ended = sum(not row.active for row in rows)
     return History(rows, _bars(rows, scale_ms), scale_ms, median_ms, len(successes), ended, failure, run_now)
 

@@ -45,7 +45,7 @@ def test_a_healthy_cluster_shows_one_line(harness: UiHarness) -> None:
     harness.submit("./running", cores=8)
     harness.submit("./waits-for-capacity", cores=8)
     markup = page(harness)
-    assert "Nothing needs attention" in markup and listed(markup) == []
+    assert "No schedule, job or host needs attention" in markup and listed(markup) == []
 
 
 def test_recent_failures_are_listed_once_for_each_name(harness: UiHarness) -> None:
@@ -138,7 +138,7 @@ async def test_a_lost_host_stays_listed_until_it_is_removed(harness: UiHarness, 
     markup = await overview(master)
     assert listed(markup) == ["missing"] and row(markup, "attention-worker-missing").startswith("MISSING spark85")
     path.write_text("spark84\nspark86\n")
-    assert "Nothing needs attention" in await overview(master)
+    assert "No schedule, job or host needs attention" in await overview(master)
 
 
 def test_a_cluster_without_workers_is_not_healthy() -> None:
@@ -152,7 +152,7 @@ async def test_all_missing_hosts_are_named(harness: UiHarness, tmp_path: Path) -
 
 
 async def test_an_unreadable_workers_file_does_not_break_the_page(harness: UiHarness, tmp_path: Path) -> None:
-    assert "Nothing needs attention" in await overview(expecting(harness, tmp_path))
+    assert "No schedule, job or host needs attention" in await overview(expecting(harness, tmp_path))
 
 
 @pytest.mark.parametrize(

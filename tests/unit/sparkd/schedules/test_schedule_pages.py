@@ -61,7 +61,20 @@ def test_a_success_for_an_earlier_date_does_not_hide_the_failure(world):
     world.client().run_schedule("nightly", "repair", "2027-01-01")
     world.finish()
     markup = world.read_page("/")
-    assert "FINISHED 2027-01-01 02:00" in row(markup, "schedule-nightly") and "Nothing needs attention" in markup
+    assert "FINISHED 2027-01-01 02:00" in row(markup, "schedule-nightly") and "No schedule, job or host needs attention" in markup
+
+
+def test_the_pages_and_the_check_name_the_same_failure(world):
+    world.deploy()
+    world.at("02:00")
+    world.finish("FAILED")
+    world.client().run_schedule("nightly", "id", "2027-01-05")
+    world.finish("FAILED")
+    night, _ = world.drivers()
+    assert world.status()["current_failure"]["driver_id"] == night.id
+    assert "The run for 2027-01-01" in re.sub(r"<[^>]*>", "", world.read_page("/schedule/?name=nightly"))
+    world.client().pause_schedule("nightly")
+    assert time_of("02:00") in world.status()["notes"][0]
 
 
 def test_a_missed_run_stays_listed_for_a_day_after_a_later_success(world):
@@ -72,7 +85,7 @@ def test_a_missed_run_stays_listed_for_a_day_after_a_later_success(world):
     assert row(world.read_page("/"), "attention-schedule-nightly").startswith("MISSED nightly scheduled for 2027-01-01 02:00")
     world.client().pause_schedule("nightly")
     world.at("02:01", day=2)
-    assert "Nothing needs attention" in world.read_page("/")
+    assert "No schedule, job or host needs attention" in world.read_page("/")
 
 
 def test_a_blocked_schedule_is_listed_and_offers_no_run(world):
