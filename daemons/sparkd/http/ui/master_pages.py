@@ -412,14 +412,14 @@ class MasterPages:
         """Return the causes of a job's failure or lack of executors, and its notices. They are too expensive for the overview's rows."""
         if isinstance(job.entity, Application):
             return [cluster.application_warning(job.entity)]
-        stderr = self.stderr.get(job.entity)
-        causes = diagnosis.combine(
-            executor_failures.of_driver(job.entity, job.applications),
-            stderr.cause if stderr else "",
-            cluster.heaps_mb(job.entity, job.applications),
-        )
+        causes = self._failure_causes(cluster, job.entity, job.applications)
         notices = measurements.notices(cluster.workers, job.entity)
         return [*causes, cluster.executor_warning(job.id, job.applications), *diagnosis.notice_messages(notices.texts, notices.omitted)]
+
+    def _failure_causes(self, cluster: Cluster, driver: Driver, applications: Sequence[Application]) -> Sequence[str]:
+        stderr = self.stderr.get(driver)
+        executor_causes = executor_failures.of_driver(driver, applications)
+        return diagnosis.combine(executor_causes, stderr.cause if stderr else "", cluster.heaps_mb(driver, applications))
 
     def _driver_details(
         self, request: web.Request, cluster: Cluster, driver: Driver, applications: Sequence[Application]
@@ -430,7 +430,7 @@ class MasterPages:
         return {
             "options": job_options.chosen(driver.description) | {"retried": driver.retried or 0, "may_retry": driver.may_retry},
             "stderr": self.stderr.get(driver),
-            "timed_out": driver.timed_out,
+            "cause_is_known": driver.timed_out or bool(self._failure_causes(cluster, driver, applications)),
             "attempts": attempt_rows(driver),
             "run": scheduled_run(cluster, driver),
             "properties": (driver.settings or redact_settings(driver.description.properties)) if shows_settings else (),
