@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -11,7 +12,7 @@ from ..core import job_options
 from ..core.schedules import Backfill, Peak, Result, Schedule
 from ..core.states import DriverState
 from ..core.values import Json
-from . import cron, history, placeholders, rules, submission
+from . import cron, history, limits, placeholders, rules, submission
 from .rules import Context
 from .submission import Difference
 
@@ -108,6 +109,7 @@ class Status:
     problems: tuple[Problem, ...]
     notes: tuple[str, ...]
     failures: tuple[Run, ...]
+    current_failure: Run | None
     backfills: tuple[QueuedRuns, ...]
     due_time: str | None
     next_run_ms: int | None
@@ -127,6 +129,7 @@ def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: Fi
     runs = tuple(_describe_run(schedule, result, context) for result in reversed(schedule.results))
     environment = schedule.submission.get("environment", {})
     failures = history.failures(schedule)
+    current = None if schedule.paused or blocker else history.current_failure(schedule, context.now_s)
     return Status(
         name=schedule.name,
         owner=schedule.owner,
@@ -143,8 +146,9 @@ def describe(schedule: Schedule, context: Context, wait: Wait | None, copies: Fi
         reason=blocker.reason if blocker else _waiting_reason(schedule, context, wait),
         healthy=not problems,
         problems=problems,
-        notes=_note_failures(schedule, failures, context),
+        notes=() if failures == [current] else _note_failures(schedule, failures),
         failures=tuple(_describe_run(schedule, result, context) for result in failures),
+        current_failure=_describe_run(schedule, current, context) if current else None,
         backfills=tuple(_describe_backfill(schedule, backfill) for backfill in schedule.backfills),
         due_time=None if due_s is None else format_time(schedule, due_s),
         next_run_ms=1000 * upcoming[0] if upcoming else None,
@@ -169,8 +173,12 @@ def describe_change(previous: Schedule | None, changed: Schedule, status: Status
 
 def format_time(schedule: Schedule, unix_s: int) -> str:
     """Return a time in the schedule's zone, or in UTC if the leader does not know that zone."""
+    return _format_in_zone(schedule.time_zone, unix_s)
+
+
+def _format_in_zone(zone: str, unix_s: int) -> str:
     try:
-        return cron.local_time(schedule.time_zone, unix_s).isoformat()
+        return cron.local_time(zone, unix_s).isoformat()
     except cron.CronError:
         return datetime.fromtimestamp(unix_s, UTC).isoformat()
 
@@ -182,11 +190,17 @@ def _next_times(schedule: Schedule, context: Context) -> list[int]:
 
 
 def _describe_run(schedule: Schedule, result: Result, context: Context) -> Run:
+    return _build_run(schedule.time_zone, result, result.state or context.cluster.drivers[result.driver_id].state.value)
+
+
+# Each refresh of the web UI and each scrape of the metrics describes the histories of all schedules, which rarely change.
+@functools.lru_cache(maxsize=limits.MAX_SCHEDULES * history.MAX_RESULTS)
+def _build_run(zone: str, result: Result, state: str) -> Run:
     return Run(
-        scheduled_time=format_time(schedule, result.scheduled_s),
-        state=result.state or context.cluster.drivers[result.driver_id].state.value,
+        scheduled_time=_format_in_zone(zone, result.scheduled_s),
+        state=state,
         driver_id=result.driver_id,
-        first_missed_time=None if result.first_s is None else format_time(schedule, result.first_s),
+        first_missed_time=None if result.first_s is None else _format_in_zone(zone, result.first_s),
         manual=result.manual,
         ended_ms=result.ended_ms,
         request=result.request,
@@ -208,9 +222,9 @@ def _describe_backfill(schedule: Schedule, backfill: Backfill) -> QueuedRuns:
     )
 
 
-def _note_failures(schedule: Schedule, failures: list[Result], context: Context) -> tuple[str, ...]:
-    """Return a sentence that lists the failures, unless the only failure is reported as a problem."""
-    if not failures or failures == [history.current_failure(schedule, context.now_s)]:
+def _note_failures(schedule: Schedule, failures: list[Result]) -> tuple[str, ...]:
+    """Return a sentence that lists the failures, if there are any."""
+    if not failures:
         return ()
     times = []
     for result in failures[-NOTED_FAILURES:]:
@@ -221,7 +235,7 @@ def _note_failures(schedule: Schedule, failures: list[Result], context: Context)
     return (f"the schedule {schedule.name} has no successful run for {', '.join(times)}{omitted}; {fix}",)
 
 
-def _queued_run(schedule: Schedule, context: Context) -> Result | None:
+def _unlaunched_occurrence(schedule: Schedule, context: Context) -> Result | None:
     """Return the occurrence whose driver waits for its first launch."""
     for result in schedule.results:
         if not result.state and not result.manual and context.cluster.drivers[result.driver_id].state is DriverState.SUBMITTED:
@@ -232,7 +246,7 @@ def _queued_run(schedule: Schedule, context: Context) -> Result | None:
 def _waiting_reason(schedule: Schedule, context: Context, wait: Wait | None) -> str:
     if wait:
         return wait.reason
-    queued = _queued_run(schedule, context)
+    queued = _unlaunched_occurrence(schedule, context)
     return f"{queued.driver_id} is queued: {context.cluster.waiting_reason(queued.driver_id)}" if queued else ""
 
 
@@ -294,7 +308,7 @@ def _check_python(schedule: Schedule, context: Context) -> Iterator[Problem]:
 
 
 def _check_delay(schedule: Schedule, context: Context, wait: Wait | None) -> Iterator[Problem]:
-    queued = _queued_run(schedule, context)
+    queued = _unlaunched_occurrence(schedule, context)
     oldest_s = queued.scheduled_s if queued else cron.next_after(schedule.cron, schedule.time_zone, schedule.cursor_s)
     if context.now_s - oldest_s >= LATE_S:
         reason = _waiting_reason(schedule, context, wait)

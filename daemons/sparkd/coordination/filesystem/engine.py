@@ -5,6 +5,7 @@
     epoch      The last epoch number, incremented under the lock.
     leader     The leader's address, for standbys. Rewritten every second.
     successor  An empty file with which a standby requests the lock from a stale leader. Each election deletes it.
+    standbys/  Each standby's address, for the other masters. See standbys.py.
     records/<kind>/<id>, journal-<epoch>-<n>, set-aside/   See directory.py.
 
 All masters must use the same directory, on a file system with working locks (a local disk on one host, or NFSv4). Masters that use separate
@@ -41,6 +42,7 @@ from ..leadership import LeasedEngine, Term
 from ..waiting import wait_until_set
 from ..zookeeper import latch_record
 from .directory import RecoveryDirectory
+from .standbys import Standbys
 
 log = logging.getLogger(__name__)
 T = TypeVar("T")
@@ -71,6 +73,7 @@ class FilesystemEngine(LeasedEngine[Term]):
         self.counter = Counter(self.path, "spark.deploy.recoveryDirectory")
         self._worker: files.IoThread | None = None
         self._task: asyncio.Task[None] | None = None
+        self._standbys_task: asyncio.Task[None] | None = None
         self._store: RecoveryDirectory | None = None
         self._ending: RecoveryDirectory | None = None  # The previous store, until the I/O thread has closed it.
         self._writing: threading.Thread | None = None
@@ -82,6 +85,7 @@ class FilesystemEngine(LeasedEngine[Term]):
         self._withdrawn = False
         self._successor_file = self.path / "successor"
         self._successor_waits = False
+        self._standbys = Standbys(self.path / "standbys", clock)
         self._markers: set[str] = set()
         self._commits = self._beats = 0
         self._last_commit_ms = 0.0
@@ -96,6 +100,7 @@ class FilesystemEngine(LeasedEngine[Term]):
         self._me, self._listener = me, listener
         self._worker = files.IoThread("sparkd-recovery-directory")
         self._task = asyncio.create_task(restart_on_error(self._run))
+        self._standbys_task = asyncio.create_task(restart_on_error(self._list_standbys))
 
     async def load(self) -> Loaded:
         """Read all records."""
@@ -161,8 +166,9 @@ class FilesystemEngine(LeasedEngine[Term]):
     async def close(self) -> None:
         """Step down and stop the I/O thread."""
         await self.step_down()
-        if self._task is not None:
-            self._task.cancel()
+        for task in (self._task, self._standbys_task):
+            if task is not None:
+                task.cancel()
         if self._worker is not None:
             self._worker.end()
             self._worker = None
@@ -176,9 +182,11 @@ class FilesystemEngine(LeasedEngine[Term]):
         self._withdrawn = withdrawn
 
     def masters(self) -> tuple[MasterAddress, ...]:
-        """Return the leader and this master. Other standbys are not known in this mode."""
-        leader = (self._leader,) if self._leader is not None else ()
-        return leader if self._leader == self._me else (*leader, self._me)
+        """Return the leader, this master and the other standbys. A standby of 0.7.0 does not publish its address."""
+        masters: dict[str, MasterAddress] = {}
+        for master in filter(None, (self._leader, self._me, *self._standbys.running)):
+            masters.setdefault(master.url, master)
+        return tuple(masters.values())
 
     def describe(self) -> dict[str, object]:
         """Return the engine's status fields."""
@@ -293,6 +301,21 @@ class FilesystemEngine(LeasedEngine[Term]):
         self._led_by(leader)
         if leader is not None and leader.stale and not self._stale and not self._withdrawn:
             await worker.run(self._successor_file.touch)
+
+    async def _list_standbys(self) -> None:
+        """Update the standbys' files on a separate thread, so that a slow file delays no lease, commit or election."""
+
+        def update(is_standby: bool) -> None:
+            if os.path.lexists(self.path / "leader"):  # Without that file, the directory may be an empty mount point.
+                self._standbys.update(self._me, is_standby)
+
+        thread = files.IoThread("sparkd-standbys")
+        try:
+            while not self._stopped.is_set():
+                await thread.run(partial(update, self._term is None and not self._withdrawn))
+                await wait_until_set(self._stopped, BEAT_S * 0.5)
+        finally:
+            thread.end()
 
     async def _yield_if_unfit(self, worker: files.IoThread) -> None:
         """Release the lock for YIELD_S seconds if this leader has withdrawn, or is stale and a standby has requested the lock."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import time
 import weakref
-from collections import OrderedDict
+from collections import Counter, OrderedDict
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -19,18 +19,19 @@ from urllib.parse import quote, urlsplit
 
 from aiohttp import web
 
-from ...core import diagnosis, executor_failures, job_options, measurements
+from ...core import diagnosis, executor_failures, expected_workers, job_options, measurements
 from ...core.cluster import Cluster
 from ...core.effects import Answer
 from ...core.entities import Application, Driver
 from ...core.ownership import may_change, may_operate, may_read_history
 from ...core.states import MasterStatus
 from ...errors import NotAlive, NotDurable, repeat_advice
+from ...schedules.status import Status
 from ...shared.secret_keys import redact_settings
 from ...util.clock import wall_ms
-from .. import scope, views
+from .. import scope, views, workers_file
 from ..interfaces import MasterInterface
-from ..jobs import Job, find_job, job_row
+from ..jobs import Job, JobList, find_job, job_row
 from ..live import add_leader, add_live, master_event, masters_mark
 from ..log_relay import stderr_tail
 from ..pacing import pacer_of
@@ -40,14 +41,19 @@ from ..schedules import list_statuses, visible_settings
 from ..security.access import HISTORY_PATH, identity_of
 from ..security.sessions import Sessions
 from ..steps import Budget, Steps, convert, finish, timed
+from . import attention, schedule_views
 from . import formatting as ui_format
 from . import guard as ui_guard
 from . import header as ui_head
 from . import views as ui_views
+from .failure_causes import FailureCauses
 from .filters import STATES, Filters
+from .job_page import attempt_rows, scheduled_run
 from .job_views import JobView, alerts, explain_queued, job_view, job_view_units
 from .login import LoginPages
+from .master_logs import MasterLogs
 from .rendering import Pages, add_static, number, own_names, plain, read_form, with_slash
+from .schedule_forms import Form, ScheduleForms, schedule_page
 from .stderr_cache import StderrCache
 from .timeline import build_timeline
 from .worker_pages import add_worker_routes
@@ -77,7 +83,7 @@ def add_master_routes(app: web.Application, daemon: MasterInterface, sessions: S
     pacer_of(app)
     if sessions is not None:
         LoginPages(daemon, ui.pages, sessions).add(app)
-    app.router.add_get("/", ui.handler(ui.index))
+    app.router.add_get("/", ui.index_handler())
     for path, page in (
         ("/app", ui.job_handler(ui.application, "appId")),
         ("/driver", ui.job_handler(ui.driver, "driverId")),
@@ -88,9 +94,14 @@ def add_master_routes(app: web.Application, daemon: MasterInterface, sessions: S
     for path, form in (("/app/kill", ui.kill_application), ("/driver/kill", ui.kill_driver), ("/workers/kill", ui.decommission)):
         app.router.add_post(path, form)
         app.router.add_post(path + "/", form)
+    schedule_form = partial(ui.submit_form, ScheduleForms(daemon, ui.message).handle, schedule_page)
+    for action in ("run", "pause", "resume"):
+        app.router.add_post(f"/schedule/{{name}}/{action}", schedule_form)
+    MasterLogs(daemon, ui.pages).add(app, ui.render)
     add_live(app, partial(master_event, daemon), daemon.changed)
     add_leader(app, daemon)
     app.on_cleanup.append(lambda _: ui.stderr.close())
+    app.on_cleanup.append(lambda _: ui.causes.close())
     if web_settings.proxy is not None or web_settings.tls:
         from ..proxy.reverse_proxy import ReverseProxy  # Imported only when enabled, to keep startup fast.
 
@@ -126,6 +137,10 @@ def _displayed_job(cluster: Cluster, entity_id: str) -> Job | None:
     """Return the job of a detail page. An application's page shows only that application, because a driver can have several."""
     application = cluster.application(entity_id)
     return Job(application, (application,)) if application is not None else find_job(cluster, entity_id)
+
+
+def _job_page(prefix: str, _: web.Request, form: Form) -> str:
+    return prefix + quote(form.get("id", [""])[0], safe="")
 
 
 def _outcome(error: NotAlive) -> str:
@@ -166,6 +181,8 @@ class MasterPages:
         self.pages = pages
         self.progress = progress
         self.stderr = StderrCache(partial(stderr_tail, daemon))
+        self.causes = FailureCauses(daemon)
+        self._expected_hosts: set[str] | None = None
         self._cache: OrderedDict[tuple[object, ...], CachedPage] = OrderedDict()
 
     def handler(self, make: Callable[[web.Request], Steps[web.Response]]) -> Handler:
@@ -177,6 +194,20 @@ class MasterPages:
 
         async def handle(request: web.Request) -> web.StreamResponse:
             await self.pages.load()
+            return await respond(request)
+
+        return handle
+
+    def index_handler(self) -> Handler:
+        """Return the handler of the overview. It reads conf/workers before it builds the page."""
+        respond = self.handler(self.index)
+
+        async def handle(request: web.Request) -> web.StreamResponse:
+            try:
+                entries = await asyncio.to_thread(workers_file.read_entries, self.daemon.settings.workers_file)
+            except OSError:  # `sparkd check` reports an unreadable file.
+                entries = None
+            self._expected_hosts = None if entries is None else expected_workers.hosts_in([entries])
             return await respond(request)
 
         return handle
@@ -225,6 +256,8 @@ class MasterPages:
             {
                 "kind": "master",
                 "head": head,
+                # The links to other masters lead to this page. A form's address accepts only POST.
+                "here": request.rel_url.raw_path_qs if request.method in ("GET", "HEAD") else "/",
                 "version": self.daemon.version(),
                 "masters_mark": masters_mark(self.daemon),
                 "peers": " ".join(origins),
@@ -238,6 +271,10 @@ class MasterPages:
             status,
             origins,
         )
+
+    def render(self, request: web.Request, template: str, values: Mapping[str, Any], status: int) -> web.Response:
+        """Return a small page that is not cached."""
+        return finish(self._render(request, template, values, status))
 
     def message(self, request: web.Request, status: HTTPStatus, title: str, text: str) -> web.Response:
         """Return an error page with a heading and a message."""
@@ -281,16 +318,38 @@ class MasterPages:
             yield
             values["queue_usage"] = (yield from views.queue_usage(whole)) if cluster.policy.queues else {}
             yield
+            values |= yield from self._attention_and_schedules(request, cluster, view.jobs, wanted, filters)
             values |= {
                 "view": view,
                 "totals": ui_views.totals(view),
-                "schedules": (yield from list_statuses(self.daemon, cluster)),
                 "queues": cluster.queues(),
                 "reservations": _page_of(request, cluster.reservations(), ui_views.HISTORY_ROWS, "reservations"),
                 "workers": _page_of(request, found.workers, ui_views.PAGE_ROWS, "workers"),
                 "why": (yield from explain_queued(cluster, whole, queued.rows)),
             }
         return (yield from self._render(request, "master.html.j2", values))
+
+    def _attention_and_schedules(
+        self, request: web.Request, cluster: Cluster, jobs: JobList, wanted: str, filters: Filters
+    ) -> Steps[dict[str, object]]:
+        now_ms = wall_ms()
+        statuses = yield from list_statuses(self.daemon, cluster)
+        troubled: list[Status] = []
+        others: list[Status] = []
+        for status in statuses:
+            if not (wanted or filters) or schedule_views.matches(cluster, status, wanted, filters):
+                (troubled if attention.is_troubled(status, now_ms) else others).append(status)
+            yield
+        page = _page_of(request, troubled + others, ui_views.JOB_ROWS, "schedules")
+        lists_masters = self.daemon.settings.recovery.mode in ("ZOOKEEPER", "FILESYSTEM")
+        master_count = len({master.url for master in self.daemon.masters()}) if lists_masters else None
+        groups = yield from attention.find_job_groups(cluster, jobs, statuses, self.causes, now_ms)
+        groups += yield from attention.find_host_groups(cluster, self._expected_hosts, master_count)
+        return {
+            "attention": groups,
+            "schedule_states": Counter(status.state for status in statuses),
+            "schedules": page.of(tuple((status, schedule_views.latest_run(status)) for status in page.rows)),
+        }
 
     def driver(self, request: web.Request) -> Steps[web.Response]:
         """Return the page of a driver and its current application: /driver/?driverId=."""
@@ -312,8 +371,14 @@ class MasterPages:
             schedule = self.daemon.schedules.status(name)
         except NotAlive:
             return self.message(request, HTTPStatus.SERVICE_UNAVAILABLE, "Not the leader", "Schedules are shown only on the leader.")
-        settings = visible_settings(cluster.schedules[name], request)
-        return (yield from self._render(request, "schedule.html.j2", {"schedule": schedule, "submission": settings}))
+        values = {
+            "schedule": schedule,
+            "submission": visible_settings(cluster.schedules[name], request),
+            "history": schedule_views.build_history(cluster, schedule, self.causes, wall_ms()),
+            "failure_codes": schedule_views.FAILURE_CODES,
+            "may_operate": self.pages.settings.kill_enabled and may_operate(identity_of(request), schedule.owner),
+        }
+        return (yield from self._render(request, "schedule.html.j2", values))
 
     def _detail_page(self, request: web.Request, kind: str, entity_id: str, template: str) -> Steps[web.Response]:
         whole, cluster = self.daemon.cluster(), scope.cluster_of(self.daemon, request)
@@ -336,6 +401,7 @@ class MasterPages:
             "progress": progress,
             "timeline": build_timeline(progress.stages if progress else (), wall_ms()),
             "alerts": messages,
+            "cannot_run": bool(cluster.size_warning(job.entity, job.applications)),
             "why": [sentence for sentence in ui_views.reasons(cluster, entity_id, ahead) if sentence not in " ".join(messages)],
         }
         if job.driver is not None:
@@ -346,14 +412,14 @@ class MasterPages:
         """Return the causes of a job's failure or lack of executors, and its notices. They are too expensive for the overview's rows."""
         if isinstance(job.entity, Application):
             return [cluster.application_warning(job.entity)]
-        stderr = self.stderr.get(job.entity)
-        causes = diagnosis.combine(
-            executor_failures.of_driver(job.entity, job.applications),
-            stderr.cause if stderr else "",
-            cluster.heaps_mb(job.entity, job.applications),
-        )
+        causes = self._failure_causes(cluster, job.entity, job.applications)
         notices = measurements.notices(cluster.workers, job.entity)
         return [*causes, cluster.executor_warning(job.id, job.applications), *diagnosis.notice_messages(notices.texts, notices.omitted)]
+
+    def _failure_causes(self, cluster: Cluster, driver: Driver, applications: Sequence[Application]) -> Sequence[str]:
+        stderr = self.stderr.get(driver)
+        executor_causes = executor_failures.of_driver(driver, applications)
+        return diagnosis.combine(executor_causes, stderr.cause if stderr else "", cluster.heaps_mb(driver, applications))
 
     def _driver_details(
         self, request: web.Request, cluster: Cluster, driver: Driver, applications: Sequence[Application]
@@ -364,17 +430,22 @@ class MasterPages:
         return {
             "options": job_options.chosen(driver.description) | {"retried": driver.retried or 0, "may_retry": driver.may_retry},
             "stderr": self.stderr.get(driver),
+            "cause_is_known": driver.timed_out or bool(self._failure_causes(cluster, driver, applications)),
+            "attempts": attempt_rows(driver),
+            "run": scheduled_run(cluster, driver),
             "properties": (driver.settings or redact_settings(driver.description.properties)) if shows_settings else (),
             "applications": rows,
         }
 
     async def kill_driver(self, request: web.Request) -> web.Response:
         """Handle POST /driver/kill/ with the fields id and terminate. giveUp=true is a sparkd extension."""
-        return await self._kill(request, "driverId", partial(scope.kill_driver, self.daemon, request))
+        kill = partial(self._kill, "driverId", partial(scope.kill_driver, self.daemon, request))
+        return await self.submit_form(kill, partial(_job_page, "/driver/?driverId="), request)
 
     async def kill_application(self, request: web.Request) -> web.Response:
         """Handle POST /app/kill/ with the fields id and terminate."""
-        return await self._kill(request, "appId", lambda app_id, _: scope.kill_application(self.daemon, request, app_id))
+        kill = partial(self._kill, "appId", lambda app_id, _: scope.kill_application(self.daemon, request, app_id))
+        return await self.submit_form(kill, partial(_job_page, "/app/?appId="), request)
 
     async def _rejection_reason(self, request: web.Request) -> str | None:
         """Return the reason to reject a state-changing request as CSRF or DNS rebinding, or None to accept it."""
@@ -389,29 +460,39 @@ class MasterPages:
             return None
         return ui_guard.unknown_host_error(host)
 
-    async def _kill(self, request: web.Request, parameter: str, kill: Callable[[str, bool], Awaitable[Answer]]) -> web.Response:
+    async def submit_form(
+        self, apply: Callable[[web.Request, Form], Awaitable[web.Response]], page: Callable[[web.Request, Form], str], request: web.Request
+    ) -> web.Response:
+        """Pass a form to `apply`, unless another site has sent the form or the web UI's actions are disabled.
+
+        `page` returns the path of the page that has the form. A standby links to that page on the leader.
+        """
         await self.pages.load()
         why = await self._rejection_reason(request)
         if why is not None:
             return self.message(request, HTTPStatus.FORBIDDEN, "Request rejected", f"{why} No action was taken.")
         if not self.pages.settings.kill_enabled:
             return self.message(
-                request, HTTPStatus.FORBIDDEN, "Kill is disabled", "spark.ui.killEnabled is false on this master. No action was taken."
+                request, HTTPStatus.FORBIDDEN, "Actions are disabled", "spark.ui.killEnabled is false on this master. No action was taken."
             )
         form = await read_form(request)
+        try:
+            return await apply(request, form)
+        except NotAlive as error:
+            values = {"heading": "Not the leader", "text": f"{error}.{_outcome(error)}", "here": page(request, form)}
+            return self.render(request, "message.html.j2", values, HTTPStatus.SERVICE_UNAVAILABLE)
+        except NotDurable as error:
+            return self.message(
+                request, HTTPStatus.SERVICE_UNAVAILABLE, "State store write failed", f"{error}{repeat_advice(error) or ' Try again.'}"
+            )
+
+    async def _kill(self, parameter: str, kill: Callable[[str, bool], Awaitable[Answer]], request: web.Request, form: Form) -> web.Response:
         wanted = form.get("id", [""])[0]
         if not wanted or form.get("terminate", [""])[0] != "true":
             return self.message(
                 request, HTTPStatus.BAD_REQUEST, "Invalid request", "The form needs the fields id and terminate=true. No action was taken."
             )
-        try:
-            answer = await kill(wanted, form.get("giveUp", [""])[0] == "true")
-        except NotAlive as error:
-            return self.message(request, HTTPStatus.SERVICE_UNAVAILABLE, "Not the leader", f"{error}.{_outcome(error)}")
-        except NotDurable as error:
-            return self.message(
-                request, HTTPStatus.SERVICE_UNAVAILABLE, "State store write failed", f"{error}{repeat_advice(error) or ' Try again.'}"
-            )
+        answer = await kill(wanted, form.get("giveUp", [""])[0] == "true")
         if not answer.ok:
             return self.message(request, HTTPStatus.CONFLICT, "Kill failed", answer.message)
         raise web.HTTPSeeOther(f"{'../' if request.path.endswith('/') else './'}?{parameter}={quote(wanted, safe='')}")
