@@ -30,6 +30,7 @@ _HOST_ADVICE = (
 _NO_CAPACITY = "The process already has about the largest size that the workers and its queue allow."
 _HEAP_OPTIONS = {"driver": "--memory", "executor": "--executor-memory"}
 _DISK_ADVICE = "Free space on that host, or move the scratch directories to a larger disk (spark_local_dir, or SPARK_LOCAL_DIRS)."
+_OFF_HEAP_ADVICE = "Raise spark.memory.offHeap.size, broadcast less data, split the data into more partitions, or run without --native."
 _BARRIER = (
     "A barrier stage, as in XGBoost, cannot run with dynamic allocation. Submit the job with --conf spark.dynamicAllocation.enabled=false."
 )
@@ -66,6 +67,8 @@ _TRACE_LINE = re.compile(rb"[ \t]|Caused by: |OSError: ")
 _REMOTE_ERROR = re.compile(rb"SQLException|BatchUpdateException|RemoteException")
 #: Other kinds of OutOfMemoryError, such as a lack of threads, do not go away with a larger heap.
 _HEAP_ERROR = re.compile(rb"OutOfMemoryError: (?:Java heap space|GC overhead limit|\[UNABLE_TO_ACQUIRE_MEMORY\])")
+#: Matches the error of a native operator that cannot spill, such as a hash join.
+_OFF_HEAP_ERROR = re.compile(rb"CometNativeException: .*Additional allocation failed")
 #: Matches the start of a stack trace that a JVM or Py4J prints for an uncaught OutOfMemoryError.
 _UNCAUGHT_ERROR = re.compile(rb'(?:: |Exception in thread "[^"]*" )java\.lang\.OutOfMemoryError')
 
@@ -230,6 +233,8 @@ class StderrScanner:
         elif self._task_host and _HEAP_ERROR.search(line):
             advice = _DRIVER_HEAP_ADVICE if self._in_driver else _HEAP_ADVICE
             self.cause = f"A task on {self._task_host} ran out of heap (OutOfMemoryError). {advice}"
+        elif self._task_host and _OFF_HEAP_ERROR.search(line):
+            self.cause = f"A task on {self._task_host} ran out of off-heap memory in the native engine. {_OFF_HEAP_ADVICE}"
         elif not self.cause and _HEAP_ERROR.search(line) and self._is_driver_error(line):
             self.cause = _DRIVER_HEAP
 

@@ -24,6 +24,7 @@ from sparkd.util.stderr_excerpt import excerpt
 TASK = "26/01/02 03:04:05 WARN TaskSetManager: Lost task 0.0 in stage 0.0 (TID 0) (host-1 executor 0): "
 HEAP = "java.lang.OutOfMemoryError: Java heap space\n"
 DISK = "java.io.IOException: No space left on device\n"
+OFF_HEAP = "org.apache.comet.CometNativeException: Resources exhausted: Additional allocation failed for HashJoinInput[0] with top\n"
 BARRIER = ": [SPARK-24942]: Barrier execution mode does not support dynamic resource allocation for now.\n"
 
 
@@ -159,6 +160,8 @@ def test_an_exit_after_the_application_has_finished_needs_proof(code: int, named
     [
         (TASK + HEAP, "--executor-memory"),
         (TASK + DISK, "spark_local_dir"),
+        (TASK + OFF_HEAP, "Raise spark.memory.offHeap.size"),
+        (f"{TASK}org.apache.comet.CometNativeException: Invalid UTF8 sequence\n", ""),
         (f"{TASK}org.apache.spark.SparkException\n\tat a.B.c(B.java:1)\nCaused by: {DISK}", "spark_local_dir"),
         (BARRIER, "--conf spark.dynamicAllocation.enabled=false"),
         (TASK.replace("executor 0", "executor driver") + HEAP, "raise --memory"),
