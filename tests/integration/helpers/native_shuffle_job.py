@@ -12,6 +12,8 @@ from pathlib import Path
 from pyspark.sql import SparkSession
 
 SORTED_ROWS = 1_000_000
+#: A sort needs the most memory if its rows consist mostly of the key. This key has the same order as the id.
+TEXT = "lpad(string(id), 32, '0')"
 SHUFFLED_ROWS = 1200
 directory = Path(sys.argv[1])
 # Without adaptive execution, a second collect() runs the last stage again, which fetches the existing shuffle.
@@ -51,9 +53,9 @@ def describe_jvm():
     return {"threads": [path.read_text().strip() for path in Path(f"/proc/{pid}/task").glob("*/comm")], "libraries": sorted(libraries)}
 
 
-wide = stored("wide", spark.range(SORTED_ROWS, numPartitions=2).selectExpr("id", "md5(string(id)) AS text"))
-ranked = wide.selectExpr("*", "row_number() OVER (PARTITION BY id < 0 ORDER BY -id) AS n")
-ranked = ranked.selectExpr(f"count_if(id + n = {SORTED_ROWS} AND text = md5(string(id)))", "count(*)")
+wide = stored("wide", spark.range(SORTED_ROWS, numPartitions=2).selectExpr("id", f"{TEXT} AS text"))
+ranked = wide.selectExpr("*", "row_number() OVER (PARTITION BY id < 0 ORDER BY text DESC) AS n")
+ranked = ranked.selectExpr(f"count_if(id + n = {SORTED_ROWS} AND text = {TEXT})", "count(*)")
 report = {"is_sorted": list(ranked.collect()[0]) == [SORTED_ROWS, SORTED_ROWS]}
 report["native_spills"] = native_spills(plan_of(ranked))
 

@@ -32,6 +32,10 @@ public class NativeEngine implements SparkPlugin {
         // Comet's own writers would bypass the committers and the checks of the executors' file system.
         {"spark.comet.write.parquet.enabled", "false"},
         {"spark.comet.write.iceberg.enabled", "false"},
+        // Above this threshold, a sort merges its batches before it spills. That merge fails for lack of memory if the rows consist mostly
+        // of their keys. Below the threshold, the sort concatenates its batches, and an Arrow column can hold at most 2 GiB of strings.
+        {"spark.comet.datafusion.execution.sort_in_place_threshold_bytes", String.valueOf(Integer.MAX_VALUE)},
+        {"spark.comet.exec.respectDataFusionConfigs", "true"},
         {"spark.sql.extendedExplainProviders", "org.apache.comet.ExtendedExplainInfo"},
     };
 
