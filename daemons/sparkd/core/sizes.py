@@ -292,13 +292,20 @@ def native_memory(properties: Mapping[str, str], submitted: Collection[str]) -> 
         return changes
     off_heap_mb = int(heap_mb * NATIVE_SHARE)
     computed = ComputedSizes.parse(properties.get(PROPERTY, ""))
-    if computed and (heap_mb == computed.executor.heap_mb if kind == "executor" else computed.driver.heap_mb and heap_key not in submitted):
+    if computed and _is_computed_heap(computed, kind, heap_mb, submitted):
         remaining_mb = max(heap_mb - off_heap_mb, min(heap_mb, MIN_HEAP_MB))
         off_heap_mb = heap_mb - remaining_mb
         changes[heap_key] = f"{remaining_mb}m"
         if kind == "executor":
             changes[PROPERTY] = str(replace(computed, executor=replace(computed.executor, heap_mb=remaining_mb)))
     return changes | {OFF_HEAP_SIZE: f"{max(off_heap_mb, MIN_OFF_HEAP_MB)}m"}
+
+
+def _is_computed_heap(computed: ComputedSizes, kind: str, heap_mb: int, submitted: Collection[str]) -> bool:
+    """Return whether the heap of a "driver" or an "executor" comes from the computed sizes."""
+    if kind == "executor":
+        return heap_mb == computed.executor.heap_mb
+    return bool(computed.driver.heap_mb) and "spark.driver.memory" not in submitted
 
 
 def _fit_driver(computed: ComputedSizes, driver: ProcessSize, executor: ProcessSize, properties: Mapping[str, str]) -> ProcessSize:

@@ -86,12 +86,12 @@ def properties(variables: Variables) -> dict[str, str]:
     return result | _extended_lists(variables, recommended.explicit_properties(variables) | result)
 
 
-def _native_properties(variables: Variables, given: Mapping[str, str]) -> dict[str, str]:
-    """Return the properties that run a server with the native engine. `given` includes the cluster's defaults."""
+def _native_properties(variables: Variables, settings: Mapping[str, str]) -> dict[str, str]:
+    """Return the properties that run a server with the native engine. `settings` includes the cluster's defaults."""
     paths = {"spark.driver.extraClassPath": native_engine.JAR, "spark.driver.extraLibraryPath": native_engine.LIBRARY_DIRECTORY}
-    found = {key: ":".join(filter(None, (given.get(key), f"{variables['spark_home']}/{path}"))) for key, path in paths.items()}
-    found |= native_engine.plugin_properties(given)
-    return found | sizes.native_memory(given, written(variables["spark_connect_properties"]))
+    native = {key: ":".join(filter(None, (settings.get(key), f"{variables['spark_home']}/{path}"))) for key, path in paths.items()}
+    native |= native_engine.plugin_properties(settings)
+    return native | sizes.native_memory(settings, written(variables["spark_connect_properties"]))
 
 
 def _extended_lists(variables: Variables, given: Mapping[str, str]) -> dict[str, str]:
