@@ -21,7 +21,7 @@ GROUPS: dict[str, dict[str, tuple[str, str, str]]] = {
         "explain": ("manage", "explain", "explain the state of a driver, worker or application"),
         "fetch": ("fetch", "run", "copy a job's result files from its worker"),
         "kill": ("manage", "kill", "kill drivers and applications"),
-        "schedule": ("schedule", "run", "show, pause, resume, delete, run or backfill a schedule"),
+        "schedule": ("schedule_management", "run", "show, pause, resume, delete, run or backfill a schedule"),
     },
     "cluster": {
         "check": ("check", "run", "check the cluster's health, and print each problem with its fix"),

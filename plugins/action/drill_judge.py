@@ -24,7 +24,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import text as report_text
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import build
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.checks import Capacity
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.schedule import DRILLS_AND_SOAK, SOAK
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.fault_sequence import DRILLS_AND_SOAK, SOAK
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.calls import on_seat_clock
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import BoundsError, effective_bounds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.observations import HistoryError

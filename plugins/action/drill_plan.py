@@ -18,7 +18,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan im
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import summaries
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import build
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Refusal
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.schedule import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.fault_sequence import (
     DRILLS_AND_SOAK,
     SOAK,
     minutes_and_seed,

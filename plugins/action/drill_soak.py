@@ -13,7 +13,7 @@ from ansible.errors import AnsibleActionFail
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import soak
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.controller import TURNS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.schedule import Turn
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.fault_sequence import Turn
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import one_line
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 

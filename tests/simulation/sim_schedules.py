@@ -13,8 +13,8 @@ from sim_scenario import Scenario
 
 from sparkd.coordination import records
 from sparkd.core.effects import Answer
-from sparkd.core.schedules import Schedule
-from sparkd.master import schedules
+from sparkd.core.schedule_records import Schedule
+from sparkd.master import schedule_runner
 from sparkd.schedules import backfills, history, rules
 
 #: The schedules' clock runs this many times faster than the simulation, so that an occurrence is due every 3 s.
@@ -43,7 +43,7 @@ class Schedules(Scenario):
         with ExitStack() as stack:
             stack.enter_context(mock.patch.object(rules, "describe_run", named_run))
             clocks = {"wall_ms": lambda: START_MS + int(SPEED * 1000 * self.runtime.time), "boot_s": lambda: self.runtime.time}
-            stack.enter_context(mock.patch.multiple(schedules, CHECK_S=0.25, RETRY_S=1.0, **clocks))
+            stack.enter_context(mock.patch.multiple(schedule_runner, CHECK_S=0.25, RETRY_S=1.0, **clocks))
             stack.enter_context(mock.patch.object(history, "RECENT_RESULTS", 10**6))
             return super().run()
 

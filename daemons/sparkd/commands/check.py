@@ -14,7 +14,7 @@ from ..check.queries import MasterReport, query_cluster
 from ..check.schedules import schedule_notes, schedule_problems
 from ..client.rest import Client
 from ..config.named_urls import read_named_urls
-from ..core.schedules import name_problem
+from ..core.schedule_records import name_problem
 from ..shared.expiry import DAY_S, WARNING_S
 from ..shared.health import Problem
 from .common import FAILED, UsageError, add_client, create_client, parser, plain, print_json, report, seconds

@@ -361,7 +361,7 @@ def listing(argv: list[str]) -> int:
         job_table.show(client, job_table.JobQuery(args.name or "", args.user or "", args.queue or "", args.state, last), args.json)
         return 0
     if args.what == "schedules":
-        from .schedule import show_list
+        from .schedule_management import show_list
 
         show_list(client, args.user or "", args.json)
         return 0

@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ..core import schedules
+from ..core import schedule_records
 from .common import Failure, UsageError, count, parser, plain, print_json, print_stderr
 from .epoch import NUMBER_MOST
 
@@ -123,7 +123,7 @@ def _import(settings: RecoverySettings, backup: Backup, before: Backup, args: ar
         backup_io.write(settings, backup, args.untouched, last_epoch, args.ignore_application)
     previous = f"{len(before.raws)} records of cluster {before.cluster_id}, no unfinished work" if before.raws else "an empty state store"
     outcome = [f"{'would replace' if args.check else 'replaced'}: {previous}{f', saved to {kept}' if kept else ''}"]
-    if not args.untouched and any(schedules.kind_of(*key) == schedules.KIND for key in backup.raws):
+    if not args.untouched and any(schedule_records.kind_of(*key) == schedule_records.KIND for key in backup.raws):
         outcome.append("a restored schedule starts no run until you run `sparkd schedule resume NAME`, or submit the schedule again")
     return [*outcome, "a leader is using this state store; stop all masters before the import"] if before.led and not args.json else outcome
 

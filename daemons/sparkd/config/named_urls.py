@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from ..core.schedules import name_problem
+from ..core.schedule_records import name_problem
 from ..shared.health import is_heartbeat_url
 from .files import FileProblem, private_text
 

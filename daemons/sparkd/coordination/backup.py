@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ..core import schedules
+from ..core import schedule_records
 from ..core.uploads import RESUBMISSION
 from ..core.values import Record
 from . import epoch as epochs
@@ -152,7 +152,7 @@ def active_ids(found: Iterable[records.Decoded]) -> list[str]:
 
 
 def _is_schedule(record: records.Decoded) -> bool:
-    return schedules.kind_of(record.kind, record.id) == schedules.KIND
+    return schedule_records.kind_of(record.kind, record.id) == schedule_records.KIND
 
 
 def blockers(store: Backup, cluster_id: str, ignored: Collection[str] = ()) -> list[str]:
@@ -203,7 +203,7 @@ def missing_uploads(backup: Backup, stored: Collection[str], most: int = 50) -> 
     found = backup.records()
     active = [one for one in found if one.kind == "driver" and not over(one.kind, one.record)]
     ids = [one.id for one in active if _lacks_uploads(one.record.get("description", {}), stored)]
-    names = [one.id.removeprefix(schedules.PREFIX) for one in found if _is_schedule(one) and _lacks_uploads(one.record, stored)]
+    names = [one.id.removeprefix(schedule_records.PREFIX) for one in found if _is_schedule(one) and _lacks_uploads(one.record, stored)]
     report = _report_drivers(ids, most)
     if names:
         report.append(f"Schedules whose uploaded files are missing on this master: {', '.join(names)}. Submit these schedules again.")
@@ -236,6 +236,6 @@ def summary(backup: Backup) -> list[str]:
     lines += [
         f"{kind}s: {', '.join(f'{count} {state}' for state, count in sorted(states.items()))}" for kind, states in sorted(counts.items())
     ]
-    if names := [one.id.removeprefix(schedules.PREFIX) for one in backup.records() if _is_schedule(one)]:
+    if names := [one.id.removeprefix(schedule_records.PREFIX) for one in backup.records() if _is_schedule(one)]:
         lines.append(f"schedules: {', '.join(sorted(names))}")
     return lines if counts or names else [*lines, "no records"]

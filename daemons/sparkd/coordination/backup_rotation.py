@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
-from ..core import schedules
+from ..core import schedule_records
 from . import files
 from .api import CoordinationError
 from .backup import LIMIT, Backup, BadBackup, decode, encode
@@ -71,7 +71,7 @@ def _delete_old_files(new_path: Path, new: Backup, keep: int) -> list[str]:
 
 
 def _job_kinds(backup: Backup) -> set[str]:
-    return {schedules.kind_of(kind, name) for kind, name in backup.raws} & {"driver", "application", schedules.KIND}
+    return {schedule_records.kind_of(kind, name) for kind, name in backup.raws} & {"driver", "application", schedule_records.KIND}
 
 
 def _read(path: Path) -> Backup:

@@ -14,7 +14,7 @@ from dataclasses import replace
 from .codec import encode
 from .effects import Write
 from .entities import Application, Driver
-from .schedules import Schedule
+from .schedule_records import Schedule
 from .state import ClusterState
 from .submitter import user_of_driver
 from .usage import HEADER_BYTES, Category

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from .ownership import SCOPE, scoped
-from .schedules import REQUEST_PREFIX as SCHEDULE_PREFIX
+from .schedule_records import REQUEST_PREFIX as SCHEDULE_PREFIX
 
 #: The prefix of request ids that the master generates for Spark's RPC clients, which send no request id themselves. The full form is
 #: rpc-DIGEST-MILLISECONDS: a hash of the submission, followed by the time.

@@ -14,7 +14,7 @@ from . import ownership
 from .cluster import Cluster
 from .entities import Application, Driver, Worker
 from .explain import waiting
-from .schedules import Schedule
+from .schedule_records import Schedule
 
 E = TypeVar("E", Driver, Application)
 

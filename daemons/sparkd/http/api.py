@@ -12,7 +12,7 @@ GET progress?id=ID&id=ID&wait=SECONDS returns the links and the running stages o
 Errors are {"error": message, ...}. A submission gets 429 when the queue or the store is at its limit.
 POST revocations {"token"} or {"id"} or {"subject"} -> {"message", "subject", "role", "separate_users"}; GET revocations.
 uploads.py describes the routes below uploads, and submissions with files. file_relay.py describes GET drivers/<id>/files.
-monitoring/report.py describes GET health, and schedules.py the routes below schedules.
+monitoring/report.py describes GET health, and schedule_routes.py the routes below schedules.
 A master that is not the leader responds with 503, its `status` and the `leader` address (or null). A failed write gets 503 with `retry`.
 After either 503, a client can safely repeat a submission that has a request_id. A submission without a request_id is safe to repeat only
 if the response has `uncertain: false`, which means that nothing was stored.
@@ -34,7 +34,7 @@ from ..core import uploads as upload_rules
 from ..core.cluster import Cluster
 from ..core.effects import Answer
 from ..core.ownership import folded
-from ..core.schedules import REQUEST_PREFIX
+from ..core.schedule_records import REQUEST_PREFIX
 from ..core.states import ApplicationState, MasterStatus
 from ..core.submitter import user_of
 from ..core.values import Json
@@ -55,7 +55,7 @@ from .pacing import Pacer, pacer_of
 from .paging import parse_selection
 from .progress import ProgressSource, progress_of
 from .responses import BadBody, Handler, address_json, epoch_json, json_response, parse_json, read_body, stored, stored_steps
-from .schedules import ScheduleRoutes
+from .schedule_routes import ScheduleRoutes
 from .security import revocations
 from .security.access import identity_of
 from .security.auth import Authenticator

@@ -13,7 +13,7 @@ from ..coordination.api import MasterAddress, SetAside
 from ..core.effects import Answer
 from ..core.events import Event
 from ..core.revocations import Revocation
-from ..core.schedules import Schedule
+from ..core.schedule_records import Schedule
 from ..core.states import MasterStatus
 from ..core.values import DriverDescription, Epoch, ProcessReport
 from ..errors import NotAlive as NotAlive  # Re-exported for callers of these interfaces.
@@ -51,7 +51,7 @@ async def once_stored(daemon: ClusterSource, make: Callable[[], T]) -> T:
 
 
 class SchedulesInterface(Protocol):
-    """The operations on schedules. master/schedules.py documents them."""
+    """The operations on schedules. master/schedule_runner.py documents them."""
 
     file_copies: FileCopies
 

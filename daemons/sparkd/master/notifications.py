@@ -17,7 +17,7 @@ from pathlib import Path
 
 from ..config.files import FileProblem
 from ..config.named_urls import read_named_urls
-from ..core.schedules import Result, Schedule
+from ..core.schedule_records import Result, Schedule
 from ..core.values import Json
 from ..errors import NotAlive, ScheduleError
 from ..http.interfaces import MasterInterface

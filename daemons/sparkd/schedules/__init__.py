@@ -1,4 +1,4 @@
-"""The rules of schedules. No I/O. master/schedules.py applies them, and core/schedules.py has the stored form.
+"""The rules of schedules. No I/O. master/schedule_runner.py applies them, and core/schedule_records.py has the stored form.
 
 cron           computes the occurrences of an expression
 placeholders   validates and fills the dates in a job's arguments

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from itertools import islice
 
 from ..core import codec
-from ..core.schedules import Backfill, Schedule
+from ..core.schedule_records import Backfill, Schedule
 from ..core.values import DriverDescription
 from ..errors import ScheduleError
 from . import cron, history, rules

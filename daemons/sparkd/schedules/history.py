@@ -8,7 +8,7 @@ from dataclasses import replace
 from ..core import measurements
 from ..core.cluster import Cluster
 from ..core.entities import Driver
-from ..core.schedules import Peak, Result, Schedule
+from ..core.schedule_records import Peak, Result, Schedule
 from ..core.states import DriverState
 from . import cron, submission
 

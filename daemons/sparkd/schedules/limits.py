@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterable, Mapping
 
 from ..core.limits import MAX_STORE_BYTES_KEY, record_size
-from ..core.schedules import Schedule
+from ..core.schedule_records import Schedule
 from ..core.uploads import size_text
 from ..settings import UploadSettings
 

@@ -11,7 +11,7 @@ from urllib.parse import urlencode
 from ..core import diagnosis, executor_failures
 from ..core.cluster import Cluster
 from ..core.entities import Driver
-from ..core.schedules import Result, Schedule, name_problem
+from ..core.schedule_records import Result, Schedule, name_problem
 from ..core.states import DriverState
 from ..core.values import Json
 from ..shared.secret_keys import REDACTED, is_commonplace, is_redacted, leading_arguments, redact, redact_arguments, secrets_in

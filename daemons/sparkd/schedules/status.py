@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from typing import Literal
 
 from ..core import job_options
-from ..core.schedules import Backfill, Peak, Result, Schedule
+from ..core.schedule_records import Backfill, Peak, Result, Schedule
 from ..core.states import DriverState
 from ..core.values import Json
 from . import cron, history, limits, placeholders, rules, submission

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from ..core import job_options
-from ..core.schedules import COMMIT_VARIABLE, Schedule
+from ..core.schedule_records import COMMIT_VARIABLE, Schedule
 from ..core.uploads import size_text
 from ..core.values import FROM_HOST_PROPERTY, Upload
 from ..shared.secret_keys import ENV_FILE_PATTERN, REDACTED, REDACTION_KEY, leading_arguments, redact_arguments, redact_settings

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, NOTIFICATION_URLS, Inventory, Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.timers import check_url
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.schedules import name_problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.schedule_records import name_problem
 
 
 def check(inventory: Inventory) -> Iterator[Problem]:

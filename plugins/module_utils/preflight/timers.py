@@ -13,7 +13,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
     Inventory,
     Problem,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.schedules import name_problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.schedule_records import name_problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import is_heartbeat_url
 
 

@@ -24,7 +24,7 @@ from sparkd.core.values import DriverDescription, Epoch, Now, Policy, ProcessRef
 from sparkd.http.interfaces import LogSlice, NotAlive, NotDurable
 from sparkd.http.server import RunningServers, start_master, start_worker
 from sparkd.master.notifications import Notifications
-from sparkd.master.schedules import Schedules
+from sparkd.master.schedule_runner import Schedules
 from sparkd.settings import MasterSettings, RestSettings, WebSettings, WorkerSettings
 from sparkd.util.tasks import Tasks
 

@@ -24,9 +24,9 @@ from sparkd.core.features import BACKFILLS, FETCH, USERS, WORKER_FEATURES
 from sparkd.core.ownership import Role, User
 from sparkd.core.user_tokens import user_key
 from sparkd.core.values import Policy, ProcessReport, WorkerInfo
-from sparkd.http import schedules as http_schedules
+from sparkd.http import schedule_routes
 from sparkd.http.security.auth import sign
-from sparkd.master import schedules as master_schedules
+from sparkd.master import schedule_runner
 from sparkd.master.daemon import Master
 from sparkd.settings import RecoverySettings, UploadSettings
 
@@ -70,9 +70,9 @@ class World:
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._serve, daemon=True)
         self._thread.start()
-        monkeypatch.setattr(master_schedules, "CHECK_S", 10**6)
-        monkeypatch.setattr(master_schedules, "boot_s", lambda: self.now_s)
-        for module in (master_schedules, http_schedules):
+        monkeypatch.setattr(schedule_runner, "CHECK_S", 10**6)
+        monkeypatch.setattr(schedule_runner, "boot_s", lambda: self.now_s)
+        for module in (schedule_runner, schedule_routes):
             monkeypatch.setattr(module, "wall_ms", lambda: int(1000 * self.now_s))
 
     def close(self):

@@ -15,9 +15,8 @@ from ...client.rest import Client, new_request_id
 from ...client.submit_defaults import ClusterDefaults, Properties
 from ...client.uploads import Uploads
 from ..common import FAILED, UsageError, create_client, ignoring_closed_pipe, local_time, print_json, report
-from . import dry_run
+from . import dry_run, schedule_deployment
 from . import parser as submit_parser
-from . import schedule as submit_schedule
 from .description import describe_driver, warn
 from .files import JobFiles, resolve_path
 from .options import SubmitOptions, validate_job_fields, validate_program, validate_project
@@ -42,7 +41,7 @@ def run(argv: list[str]) -> int:
                 dry_run.check_size(create_client(options.connection), submission)
         submission["properties"] |= submit_defaults.host_marker(properties)
         if options.schedule is not None:
-            deploy = submit_schedule.show_dry_run if options.dry_run else submit_schedule.submit
+            deploy = schedule_deployment.show_dry_run if options.dry_run else schedule_deployment.submit
             return deploy(options, submission, uploads)
         return 0 if options.dry_run else _submit(options, submission, uploads, results)
 
@@ -58,7 +57,7 @@ def _read_options(argv: list[str]) -> SubmitOptions:
         if not Path(options.requirements).is_file():
             raise UsageError(f"--requirements {options.requirements}: there is no such file")
     if options.schedule is not None:
-        submit_schedule.validate(options)
+        schedule_deployment.validate(options)
     elif options.time_zone is not None:
         raise UsageError('--time-zone requires --schedule, such as --schedule "0 2 * * *"')
     elif options.notify is not None:

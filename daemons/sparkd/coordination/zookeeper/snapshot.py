@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
 
-from ...core.schedules import kind_of
+from ...core.schedule_records import kind_of
 from .. import records
 from ..batch import Put
 from ..epoch import ClusterIdRecord

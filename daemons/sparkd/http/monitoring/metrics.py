@@ -30,7 +30,7 @@ from ...util.tls import validity
 from .. import views
 from ..interfaces import MasterInterface, WorkerInterface
 from ..pacing import pacer_of
-from ..schedules import list_statuses
+from ..schedule_routes import list_statuses
 from ..security.auth import Authenticator
 from ..steps import Steps, finish
 from . import dropwizard, failed_jobs

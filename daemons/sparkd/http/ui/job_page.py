@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from ...core.cluster import Cluster
 from ...core.entities import Driver
-from ...core.schedules import TIME_VARIABLE
+from ...core.schedule_records import TIME_VARIABLE
 from ...core.values import SCHEDULE_VARIABLE
 
 #: Describes each value of Attempt.end. A record does not say whether a retried attempt has failed or was lost.

@@ -37,7 +37,7 @@ from ..log_relay import stderr_tail
 from ..pacing import pacer_of
 from ..progress import ProgressSource, progress_of
 from ..responses import Handler, stored_steps
-from ..schedules import list_statuses, visible_settings
+from ..schedule_routes import list_statuses, visible_settings
 from ..security.access import HISTORY_PATH, identity_of
 from ..security.sessions import Sessions
 from ..steps import Budget, Steps, convert, finish, timed

@@ -11,7 +11,7 @@ from aiohttp import web
 from ...errors import ScheduleError
 from ...schedules import backfills
 from ..interfaces import MasterInterface
-from ..schedules import ScheduleActions, request_fingerprint
+from ..schedule_routes import ScheduleActions, request_fingerprint
 
 Form = Mapping[str, Sequence[str]]
 #: Returns a page with a status, a heading and a text.

@@ -10,7 +10,7 @@ import pytest
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import Drill, Needs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Fault, Pause, Refusal, Scene, Step, Undo, Wait
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak import schedule as soak
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak import fault_sequence as soak
 
 LAB = soak.Shape("sparkd", "ZOOKEEPER", True, 2, 2, 3)
 

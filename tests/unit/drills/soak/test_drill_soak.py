@@ -16,7 +16,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import document as reports
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import text as texts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak import checks as soak_checks
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.schedule import Turn
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak.fault_sequence import Turn
 
 TURN = Turn(1, 30.0, "worker_kill", 7.5, 1)
 TURNS = (Turn(1, 18.0, "leader_kill", 5.0, 0), Turn(2, 29.0, "worker_kill", 3.5, 0))

@@ -24,7 +24,7 @@ from sparkd.coordination.api import SetAside
 from sparkd.core import backoff, events
 from sparkd.core.cluster import Cluster
 from sparkd.core.ownership import Denied, Role, User, admit
-from sparkd.core.schedules import Schedule
+from sparkd.core.schedule_records import Schedule
 from sparkd.core.user_tokens import user_key
 from sparkd.core.values import ApplicationDescription, DriverDescription, Now, Policy, Queue, ResourceProfile, StoredRecord
 from sparkd.core.visibility import visible

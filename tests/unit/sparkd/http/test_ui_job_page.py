@@ -12,7 +12,7 @@ from ui_reading import page, request, visible
 from sparkd.core import events
 from sparkd.core.effects import Answer
 from sparkd.core.features import WORKER_FEATURES
-from sparkd.core.schedules import Schedule
+from sparkd.core.schedule_records import Schedule
 from sparkd.core.values import DriverDescription, ProcessRef, ProcessReport, WorkerInfo
 from sparkd.http.log_relay import Tail
 from sparkd.http.ui.views import process_row

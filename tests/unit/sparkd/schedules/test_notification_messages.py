@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from sparkd.core.entities import Driver
-from sparkd.core.schedules import Result, Schedule
+from sparkd.core.schedule_records import Result, Schedule
 from sparkd.core.states import DriverState
 from sparkd.core.values import DriverDescription
 from sparkd.schedules import notifications

@@ -8,7 +8,7 @@ from schedule_world import ADA, BOB, NIGHTLY, OLGA, time_of
 
 from sparkd.client import Refused
 from sparkd.core import events
-from sparkd.core.schedules import Schedule
+from sparkd.core.schedule_records import Schedule
 
 MANAGER = replace(BOB, manages=("ada",))
 

@@ -12,7 +12,7 @@ from sparkd.core import events
 from sparkd.core.features import MASTER_FEATURES, SCHEDULES
 from sparkd.core.scheduling.queues import QUEUE_PROPERTY
 from sparkd.core.values import Policy, Queue
-from sparkd.master import schedules as master_schedules
+from sparkd.master import schedule_runner
 from sparkd.schedules import history
 
 TONIGHT = time_of("02:00")
@@ -359,7 +359,7 @@ def test_a_clock_that_goes_back_repeats_nothing(world, failover):
 
 
 def test_the_leader_notices_a_step_of_the_clock_at_its_next_check(stopped_world, monkeypatch):
-    monkeypatch.setattr(master_schedules, "CHECK_S", 0.01)
+    monkeypatch.setattr(schedule_runner, "CHECK_S", 0.01)
     world = stopped_world
     world.start()
     world.deploy()

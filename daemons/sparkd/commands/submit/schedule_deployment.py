@@ -12,7 +12,7 @@ from typing import Any
 
 from ...client.rest import ClientError, Refused, Unsupported
 from ...client.uploads import Uploads
-from ...core.schedules import COMMIT_VARIABLE, name_problem
+from ...core.schedule_records import COMMIT_VARIABLE, name_problem
 from ...core.values import DriverDescription
 from ..common import UsageError, create_client, plain, print_json, report
 from .description import warn

@@ -20,7 +20,7 @@ from ..core import events as ev
 from ..core.cluster import Cluster
 from ..core.effects import Answer
 from ..core.ownership import SHARED_USER, runs_as
-from ..core.schedules import TIME_VARIABLE, Backfill, Result, Schedule
+from ..core.schedule_records import TIME_VARIABLE, Backfill, Result, Schedule
 from ..core.states import MasterStatus
 from ..core.values import FROM_HOST_PROPERTY, DriverDescription, Json
 from ..errors import NotAlive, NotDurable, ScheduleError

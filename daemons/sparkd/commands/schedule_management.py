@@ -81,7 +81,7 @@ def _parse(argv: list[str]) -> argparse.Namespace:
 
 
 def _validate(args: argparse.Namespace) -> None:
-    from ..core.schedules import name_problem
+    from ..core.schedule_records import name_problem
 
     if why := name_problem(args.name):
         raise UsageError(why)

@@ -14,10 +14,10 @@ from urllib.parse import unquote
 from aiohttp import web
 
 from .. import audit
-from ..core import ownership, schedules
+from ..core import ownership, schedule_records
 from ..core.cluster import Cluster
 from ..core.revocations import fingerprint
-from ..core.schedules import Schedule
+from ..core.schedule_records import Schedule
 from ..core.values import Json
 from ..core.visibility import visible
 from ..errors import NotAlive, NotDurable, ScheduleError
@@ -164,7 +164,7 @@ class ScheduleRoutes:
         job = body.get("description")
         parsed = parse_description(placeholders.unmarked(job) if isinstance(job, dict) else job)
         description = scope.submitted(self._daemon, request, parsed, claimed)
-        if why := schedules.name_problem(name) or rules.submission_problem(description):
+        if why := schedule_records.name_problem(name) or rules.submission_problem(description):
             raise ScheduleError(400, why)
         try:
             cron.validate(expression, zone, wall_ms() // 1000)
