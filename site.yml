@@ -1,7 +1,8 @@
 ---
 # Installs, changes and upgrades the cluster to match the inventory. A second run changes nothing.
 # Preflight validates all variables once, so the roles skip their own validation.
-# plugins/module_utils/catalogue.py declares the services and their groups. spark_hosts are all cluster_hosts that have Spark installed.
+# plugins/module_utils/service_definitions.py declares the services and their groups.
+# spark_hosts are all cluster_hosts that have Spark installed.
 
 # Phase 1: validate the inventory, the hosts and the network. A problem stops the run before the cluster changes.
 

@@ -15,9 +15,9 @@ from ansible import constants
 from ansible.errors import AnsibleActionFail
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import controller, soak
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DRILLS, bounds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import judge, recorded_settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import expectations
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, bounds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import APACHE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import parse
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import summaries

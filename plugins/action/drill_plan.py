@@ -12,7 +12,7 @@ from ansible import constants
 from ansible.errors import AnsibleActionFail
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import controller, soak
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DEFAULTS, DRILLS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DEFAULTS, DRILLS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import SPARKD
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import Request, confirm, decide, planned_actions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import summaries

@@ -11,7 +11,7 @@ from typing import Any
 from ansible.errors import AnsibleConnectionFailure
 from ansible.plugins.action import ActionBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import restart_effect
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import restart_effect
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.plan import pending
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.lock.watcher import confirm_lock

@@ -14,7 +14,7 @@ from typing import Any
 from jinja2 import Undefined
 
 from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import endpoint, in_order, is_unresolved
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import GROUPS, JOB_GROUPS, SPARK_GROUPS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import GROUPS, JOB_GROUPS, SPARK_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network import is_address
 
 Groups = Mapping[str, Sequence[str]]

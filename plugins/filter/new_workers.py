@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import NON_WORKER_GROUPS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import NON_WORKER_GROUPS
 
 
 def new_workers_problem(names: Sequence[str], groups: Mapping[str, Sequence[str]], hosts_in_run: Iterable[str]) -> str:

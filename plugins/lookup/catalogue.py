@@ -7,8 +7,8 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import SERVICES, STOP_ORDER, Service
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import SERVICES, STOP_ORDER, Service
 
 DOCUMENTATION = r"""
 name: catalogue
@@ -40,50 +40,50 @@ class LookupModule(LookupBase):  # type: ignore[misc]
             return self._templar.template(typed[name] if name in typed else variables[name])
 
         def members(service: Service) -> list[str]:
-            return list(get("cluster_ensemble") if service is catalogue.ZOOKEEPER else variables["groups"].get(service.group, ()))
+            return list(get("cluster_ensemble") if service is service_definitions.ZOOKEEPER else variables["groups"].get(service.group, ()))
 
         groups = variables.get("group_names", ())
         queries: dict[str, Callable[..., Any]] = {
-            "cluster_hosts": lambda: ":".join(catalogue.GROUPS),
-            "spark_hosts": lambda: ":".join(catalogue.SPARK_GROUPS),
-            "service_hosts": lambda: ":".join(catalogue.SERVICE_GROUPS),
+            "cluster_hosts": lambda: ":".join(service_definitions.GROUPS),
+            "spark_hosts": lambda: ":".join(service_definitions.SPARK_GROUPS),
+            "service_hosts": lambda: ":".join(service_definitions.SERVICE_GROUPS),
             "members": lambda name: members(SERVICES[name]),
             "applications": lambda: [service.name for service in STOP_ORDER if service.application and members(service)],
             "roles_to_start": lambda hosts: [service.role for service in reversed(STOP_ORDER) if set(hosts).intersection(members(service))],
             "units_to_stop": lambda: [unit for service in STOP_ORDER for unit in service.units],
-            "spark_runtime_dirs": lambda: [service.runtime_dir for service in catalogue.SPARK_SERVICES],
-            "spark_data": lambda: [get(name) for service in catalogue.SPARK_SERVICES for name in service.data],
+            "spark_runtime_dirs": lambda: [service.runtime_dir for service in service_definitions.SPARK_SERVICES],
+            "spark_data": lambda: [get(name) for service in service_definitions.SPARK_SERVICES for name in service.data],
             "probe": lambda name: _probe(SERVICES[name], get),
             "probes": lambda: [_probe(service, get) for service in SERVICES.values()],
-            "host_runs": lambda name: SERVICES[name].unit in catalogue.units_of({SERVICES[name].group}.intersection(groups), get),
-            "has_launcher": lambda: catalogue.WORKER.group in groups and catalogue.has_launcher(get),
-            "launcher_units": lambda: list(catalogue.LAUNCHER_UNITS),
-            "has_backup_timer": lambda: catalogue.BACKUP_TIMER in catalogue.timers_of(groups, get),
-            "timer_units": lambda: list(catalogue.TIMER_UNITS),
-            "host_units": lambda: catalogue.units_of(groups, get),
+            "host_runs": lambda name: SERVICES[name].unit in service_definitions.units_of({SERVICES[name].group}.intersection(groups), get),
+            "has_launcher": lambda: service_definitions.WORKER.group in groups and service_definitions.has_launcher(get),
+            "launcher_units": lambda: list(service_definitions.LAUNCHER_UNITS),
+            "has_backup_timer": lambda: service_definitions.BACKUP_TIMER in service_definitions.timers_of(groups, get),
+            "timer_units": lambda: list(service_definitions.TIMER_UNITS),
+            "host_units": lambda: service_definitions.units_of(groups, get),
             "host_connections": lambda: _connections(groups, lambda name: get(name) if name in variables else None),
             "host_ports": lambda: {
                 port.status_key: get(port.variable)
-                for service in catalogue.services_of(groups, get)
+                for service in service_definitions.services_of(groups, get)
                 for port in service.ports
-                if port.status_key and catalogue.enabled(port, get)
+                if port.status_key and service_definitions.enabled(port, get)
             },
         }
         return [queries[terms[0]](*terms[1:])]
 
 
-def _connections(groups: Collection[str], get: catalogue.Get) -> dict[str, Any]:
+def _connections(groups: Collection[str], get: service_definitions.Get) -> dict[str, Any]:
     # Most plays never need this import, and every task loads this lookup again.
     from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_ports
 
     return dict(network_ports.status_request(groups, get))
 
 
-def _probe(service: Service, get: catalogue.Get) -> dict[str, Any]:
+def _probe(service: Service, get: service_definitions.Get) -> dict[str, Any]:
     """Return the options that identify a service to the modules service_probe and service_turn."""
     options = {"unit": service.unit, "watch": f"{service.runtime_dir}/started-with", "health": service.health(get)}
-    if service not in catalogue.AUXILIARY:
+    if service not in service_definitions.AUXILIARY:
         options["name"] = get("cluster_address")
-    if service is catalogue.MASTER:
+    if service is service_definitions.MASTER:
         options["mode_file"] = f"{service.runtime_dir}/recovery-mode"
     return options

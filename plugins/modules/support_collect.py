@@ -65,8 +65,8 @@ from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import SERVICES, TIMER_UNITS, UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.spark_extras import PUBLIC_DIR
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import SERVICES, TIMER_UNITS, UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import secrets_of, without_private_values
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import open_file, text_or_empty
 

@@ -1,6 +1,6 @@
 """Failover drills: their definitions, steps, recorded data, checks and reports.
 
-catalogue, drill, thresholds   the definition of each drill
+definitions, drill, thresholds the definition of each drill
 plan, scene                    safety checks, host selection and step types
 steps                          the steps of each drill, and the module calls that run them
 host                           fault injection and rollback on a managed host

@@ -14,7 +14,7 @@ from typing import Any
 from ansible.release import __version__ as ansible_version
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import SPARKD
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import document as reports
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import junit, summaries
@@ -56,7 +56,7 @@ def host_answers(variables: Mapping[str, Any], name: str, lab_name: str) -> dict
 
 def unknown_tags(variables: Mapping[str, Any]) -> str:
     """Return an error message if --tags contains a tag that no drill has, or an empty string."""
-    why: str = catalogue.unknown_tags(set(variables.get("ansible_run_tags") or ()) - _SPECIAL_TAGS)
+    why: str = definitions.unknown_tags(set(variables.get("ansible_run_tags") or ()) - _SPECIAL_TAGS)
     return why
 
 

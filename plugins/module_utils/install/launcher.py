@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from dataclasses import dataclass
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import LAUNCHER_UNITS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import LAUNCHER_UNITS
 
 SOCKET = "/run/spark-launcher.sock"
 #: The launcher's path in a sparkd installation.

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads import artifacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import native_engine, writes_jar
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.class_archive import FIRST_JAR
@@ -29,7 +29,7 @@ RESERVED = {
     **dict.fromkeys(("log4j2.properties", "log4j2-daemon.properties"), "spark_log_level or spark_loggers"),
     **dict.fromkeys(("workers", "slaves"), "the inventory group spark_workers"),
     "daemon-secrets.opts": "spark_daemon_properties",
-    **{name: source for service in catalogue.SPARK_SERVICES for name, source in service.conf_files.items()},
+    **{name: source for service in service_definitions.SPARK_SERVICES for name, source in service.conf_files.items()},
     "connectors.lock": "spark_connectors",
     "operator.token": "sparkd_rest_key",
 }

@@ -6,8 +6,14 @@ import shlex
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import BACKUP_TIMER, MASTER, TIMER_UNITS, TIMERS, Timer
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership.record import HEADER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import (
+    BACKUP_TIMER,
+    MASTER,
+    TIMER_UNITS,
+    TIMERS,
+    Timer,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.coordination.backup_directory import MAX_AGE_S
 
 #: The arguments of one systemctl command.

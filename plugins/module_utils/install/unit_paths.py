@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from pathlib import PurePosixPath
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.quoting import mount_unit
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import shell_assignments
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.java_text import option_words
@@ -127,7 +127,9 @@ def sandbox(variables: Variables, service: str) -> dict[str, Any]:
     writable = [use.path for use in used if use.write and (service != "worker" or inside(use, SYSTEM))]
     shares_tmp = any(inside(use, TEMPORARY) for use in used)
     # The JVMs of Spark have no private /tmp, so that jps and jcmd can find them.
-    if any(service == each.name for each in catalogue.AUXILIARY) or (service == "master" and variables.get("spark_daemons") == "apache"):
+    if any(service == each.name for each in service_definitions.AUXILIARY) or (
+        service == "master" and variables.get("spark_daemons") == "apache"
+    ):
         shares_tmp = True
     if shares_tmp and service != "worker":
         writable += TEMPORARY
@@ -177,7 +179,7 @@ def _java(variable: str, home: Any) -> Iterator[Use]:
 
 
 def _zookeeper(variables: Variables) -> Iterator[Use]:
-    yield from _of(variables, *catalogue.ZOOKEEPER.data, write=True, managed=True, lasting=True)
+    yield from _of(variables, *service_definitions.ZOOKEEPER.data, write=True, managed=True, lasting=True)
     yield from _of(variables, "zookeeper_conf_dir", managed=True, lasting=True)
     yield from _installation(variables, "zookeeper")
     yield from _java("java_home", variables.get("java_home"))
@@ -219,7 +221,7 @@ def _spark(variables: Variables, service: str) -> Iterator[Use]:
         yield from _in_options(f"{source}, SPARK_{service.upper()}_OPTS", options, jvm=not sparkd)
     if service == "master" and (recovery := recovery_directory(variables)):
         yield recovery
-    is_application = service in catalogue.SERVICES and catalogue.SERVICES[service].application
+    is_application = service in service_definitions.SERVICES and service_definitions.SERVICES[service].application
     if service in ("worker", "shuffle") or is_application:
         yield from _of(variables, "spark_local_dir", write=True, managed=True, scratch=True)
         yield from _in_environment(variables, "SPARK_LOCAL_DIRS", write=True)
@@ -228,8 +230,8 @@ def _spark(variables: Variables, service: str) -> Iterator[Use]:
         yield from _in_environment(variables, "SPARK_WORKER_DIR", write=True)
     if service == "worker" or is_application:
         yield from _applications(variables)
-    if service in catalogue.SERVICES:
-        yield from _of(variables, *catalogue.SERVICES[service].data, write=True, managed=True, lasting=True)
+    if service in service_definitions.SERVICES:
+        yield from _of(variables, *service_definitions.SERVICES[service].data, write=True, managed=True, lasting=True)
     if service == "history":
         yield Use("spark_history_dir", _local(variables.get("spark_history_dir")), write=True, managed=True)
         yield from _in_properties(variables, "spark_history_properties")

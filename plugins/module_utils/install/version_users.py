@@ -14,7 +14,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import daemon_kind
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import daemon_kind
 
 _APPLICATION = re.compile(rb"\0--app-id\0([\w.-]+)\0")
 

@@ -9,7 +9,8 @@ import posixpath
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import (
+from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import (
     LAUNCHER_UNITS,
     SPARK_SERVICES,
     TIMER_UNITS,
@@ -20,7 +21,6 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue impo
     timers_of,
     units_of,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 
 Claim = dict[str, Any]
 

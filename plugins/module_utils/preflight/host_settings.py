@@ -7,13 +7,13 @@ import json
 from fnmatch import fnmatchcase
 from pathlib import PurePosixPath
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import GROUPS, SERVICES, SPARK_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import (
     HEARTBEAT_URL,
     NOTIFICATION_URLS,
     SCHEDULE_HEARTBEATS,
     Inventory,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import GROUPS, SERVICES, SPARK_GROUPS
 
 #: These variables can differ between two runs that deploy the same cluster.
 IGNORED = (

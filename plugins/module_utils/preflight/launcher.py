@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import has_launcher
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.runtimes import version_tuple
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.probes.launcher_probe import NEEDED_CONTROLLERS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import LauncherRequest, NeedsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import has_launcher
 
 LIMITS = "spark_job_limits"
 #: The first version with ProtectProc. The launcher's other settings work with system.MIN_SYSTEMD.

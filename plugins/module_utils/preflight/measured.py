@@ -6,7 +6,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.downloads.sparkd_tree import MACHINES, PYTHONS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
@@ -15,6 +14,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import DiskSpace, HostFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost, Requirements
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import HostResult, ProbesByHost, measured_facts
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import changes_id, duplicate_ids, stored_id
 
 #: Default minimum memory of a host in MiB.

@@ -11,13 +11,13 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.secret_keys import redact_urls
 
 #: The groups that make up a cluster.
-KNOWN_GROUPS = catalogue.GROUPS
+KNOWN_GROUPS = service_definitions.GROUPS
 
 #: The text that replaces a secret in messages.
 NOT_SHOWN = "(not shown)"
@@ -113,7 +113,7 @@ class Inventory:
 
     @cached_property
     def _spark_hosts(self) -> HostList:
-        return HostList(host for host in self.values if any(host in self.members(group) for group in catalogue.SPARK_GROUPS))
+        return HostList(host for host in self.values if any(host in self.members(group) for group in service_definitions.SPARK_GROUPS))
 
     @cached_property
     def _ensemble(self) -> list[str]:
@@ -135,10 +135,10 @@ class Inventory:
         """Return the ZooKeeper hosts that this project manages. There are none with an external ensemble."""
         return self._ensemble
 
-    def services(self, host: str) -> list[catalogue.Service]:
+    def services(self, host: str) -> list[service_definitions.Service]:
         """Return the services of a host's groups."""
-        members = {group: self.members(group) for group in catalogue.SERVICE_GROUPS} | {"zookeeper": self.ensemble()}
-        return [service for service in catalogue.SERVICES.values() if host in members[service.group]]
+        members = {group: self.members(group) for group in service_definitions.SERVICE_GROUPS} | {"zookeeper": self.ensemble()}
+        return [service for service in service_definitions.SERVICES.values() if host in members[service.group]]
 
     def get(self, host: str, variable: str, default: Any = None) -> Any:
         """Return a host's effective value."""

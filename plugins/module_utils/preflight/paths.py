@@ -10,7 +10,7 @@ from pathlib import PurePosixPath
 from posixpath import normpath
 from typing import Any, cast
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import unit_paths
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.unit_paths import RECOVERY_MARKER, Use, below
@@ -37,7 +37,7 @@ OWN = (
     "spark_work_dir",
     "spark_local_dir",
     "spark_recovery_directory",
-    *(name for service in catalogue.SERVICES.values() for name in service.data),
+    *(name for service in service_definitions.SERVICES.values() for name in service.data),
     "spark_tmp_dir",
     "drill_dir",
 )

@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Sequence
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import NON_WORKER_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.results import ProbesByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import NON_WORKER_GROUPS
 
 VARIABLE = "preflight_max_unreachable_workers"
 INVALID_LIMIT = (

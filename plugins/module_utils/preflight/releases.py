@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import SERVICES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import HostDeployment, release_order
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import SERVICES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import releases as supported
 
 VARIABLE = "preflight_allow_downgrade"

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 from itertools import chain
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import (
@@ -397,7 +397,7 @@ def _sessions(inventory: Inventory) -> Iterator[Problem]:
 def listeners(inventory: Inventory, host: str) -> list[tuple[int, str, str, str]]:
     """Return (port, variable, description, main unit) for each listener on a host. Ports that the system assigns are omitted."""
     groups = [service.group for service in inventory.services(host)]
-    found = catalogue.listeners(groups, inventory.values.get(host, {}).get)
+    found = service_definitions.listeners(groups, inventory.values.get(host, {}).get)
     return [(number, port.variable, port.title, service.unit) for number, port, service in found]
 
 

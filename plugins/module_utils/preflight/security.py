@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import JOB_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access import web_logins
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool, as_int, as_list
@@ -13,6 +12,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import NOT_SHOWN, Inventory, Problem, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import FactsByHost
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import NeedsByHost
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import JOB_GROUPS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.ownership import ANY_QUEUE, SHARED_USER, folded
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.values import DEFAULT_QUEUE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.versions import numbers_of

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import supports_backups
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import (
     HEARTBEAT_URL,
@@ -13,6 +12,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.mode
     Inventory,
     Problem,
 )
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import supports_backups
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.core.schedule_records import name_problem
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import is_heartbeat_url
 

@@ -6,11 +6,11 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import AUXILIARY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import keys_of
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import owned
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, abbreviated, show
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.spark_names import ENVIRONMENT, OBSOLETE, PROPERTIES
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import AUXILIARY
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.config.keys import BY_NAME
 
 #: A name with one of these prefixes causes a warning if it resembles a known variable.

@@ -9,14 +9,14 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.latchkeeper.rules import driver_refusal
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import loses_drivers
 
 #: Service name -> the noun that step titles use.
-SERVICES = {name: service.title for name, service in catalogue.SERVICES.items()}
+SERVICES = {name: service.title for name, service in service_definitions.SERVICES.items()}
 #: The members of these services elect a leader, so they restart one at a time and only after a safety check.
-ELECTED = tuple(name for name, service in catalogue.SERVICES.items() if service.elected)
+ELECTED = tuple(name for name, service in service_definitions.SERVICES.items() if service.elected)
 OPERATIONS = ("converge", "restart", "start", "stop", "remove", "handover", "check")
 NAMED_HOSTS = 5
 NAMED_STEPS = 10

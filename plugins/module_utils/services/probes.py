@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.plan import Member
 
-MASTER, WORKER, ZOOKEEPER = catalogue.MASTER.unit, catalogue.WORKER.unit, catalogue.ZOOKEEPER.unit
+MASTER, WORKER, ZOOKEEPER = service_definitions.MASTER.unit, service_definitions.WORKER.unit, service_definitions.ZOOKEEPER.unit
 #: Unit -> the inventory group whose hosts run it.
-GROUPS = {service.unit: service.group for service in catalogue.SERVICES.values()}
+GROUPS = {service.unit: service.group for service in service_definitions.SERVICES.values()}
 
 #: Host -> unit -> its probed state.
 Survey = Mapping[str, Mapping[str, Mapping[str, Any]]]

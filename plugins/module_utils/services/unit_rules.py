@@ -12,7 +12,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Literal
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import daemon_kind as daemon_kind
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import daemon_kind as daemon_kind
 
 PROPERTIES = (
     "LoadState",

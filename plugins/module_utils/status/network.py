@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import is_loopback, moved_reason
 
 MASTER, WORKER, ZOOKEEPER = catalogue.MASTER.group, catalogue.WORKER.group, catalogue.ZOOKEEPER.group

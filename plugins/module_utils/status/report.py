@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import asdict
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import AUXILIARY, SERVICE_GROUPS, Service
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import AUXILIARY, SERVICE_GROUPS, Service
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.ensemble import (
     external_ensemble,

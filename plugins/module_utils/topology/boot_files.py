@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.host_script import HEADER, combined
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import etc_hosts, marked_block, restore_names
 
 SAVED = "/opt/spark-ha/names.json"

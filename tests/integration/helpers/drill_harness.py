@@ -19,9 +19,9 @@ from cluster_helpers import leading, standing_by
 from polling import until
 from pyspark_apps import JAVA, environment
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DRILLS, bounds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import judge
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, bounds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import Request, decide
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import parse
 from sparkd.localcluster.process import Child

@@ -14,7 +14,7 @@ from preflight_samples import sample_facts
 from project import ROOT
 from status_samples import APP, GROUPS, SHARED, codes, probes
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connect, rules, security_switch
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, judge
@@ -46,7 +46,7 @@ def test_a_host_may_be_only_in_the_connect_group() -> None:
 def test_the_playbooks_run_the_role_of_every_service() -> None:
     for playbook in ("site.yml", "playbooks/start.yml", "playbooks/stop.yml", "playbooks/restart.yml"):
         text = (ROOT / playbook).read_text()
-        assert [service.role for service in catalogue.SERVICES.values() if f"{{name: {service.role}," not in text] == [], playbook
+        assert [service.role for service in service_definitions.SERVICES.values() if f"{{name: {service.role}," not in text] == [], playbook
 
 
 @pytest.mark.parametrize(

@@ -8,8 +8,8 @@ import pytest
 from drill_recordings import KILL, LEADS, Drill, ran
 from drill_scenes import ADDRESSES, SETTINGS, host, report, scene, single
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DRILLS, bounds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import recorded_settings
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, bounds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import Plan, Request, decide
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import effective_bounds

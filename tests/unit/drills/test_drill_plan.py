@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from drill_scenes import ADDRESSES, SETTINGS, host, report, single
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DRILLS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.plan import Plan, Request, confirm, decide, planned_actions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Refusal
 

@@ -8,7 +8,7 @@ from core_harness import CoreHarness
 from gateway_harness import described
 from inventories import PLAIN, inventory
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.client import settings as bundle_settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import settings as connect_settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.sizing import Capacity
@@ -290,6 +290,6 @@ def test_preflight_accepts_an_executor_that_the_leader_will_shrink():
 def test_a_worker_reserves_the_memory_of_a_service_that_the_catalogue_gains(monkeypatch):
     hosts = inventory(everyone={"spark_daemons": "sparkd", "spark_auto_size": True, "spark_thrift_memory": "2g"})
     before = auto_size._services_mb(hosts, "spark84")
-    thrift = dataclasses.replace(catalogue.SERVICES["history"], name="thrift", group="spark_workers", heap="spark_thrift_memory")
-    monkeypatch.setitem(catalogue.SERVICES, "thrift", thrift)
+    thrift = dataclasses.replace(service_definitions.SERVICES["history"], name="thrift", group="spark_workers", heap="spark_thrift_memory")
+    monkeypatch.setitem(service_definitions.SERVICES, "thrift", thrift)
     assert auto_size._services_mb(hosts, "spark84") - before == 2048 + auto_size.JVM_OVERHEAD_MB

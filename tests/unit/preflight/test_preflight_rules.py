@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from inventories import LAB, PLAIN, SPECS, inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import model as preflight_model
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import rules as preflight_rules
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import values as preflight_values
@@ -576,5 +576,5 @@ def test_every_default_is_accepted() -> None:
 
 
 def test_listeners_name_variables_that_exist() -> None:
-    for service in catalogue.SERVICES.values():
+    for service in service_definitions.SERVICES.values():
         assert {name for port in service.ports for name in (port.variable, port.enabled_by, *service.data) if name} <= set(SPECS)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from inventories import inventory, one
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import timers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.ownership import claims
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import host_settings, rules
@@ -38,7 +38,7 @@ def test_a_backup_timer_without_effect_causes_a_warning():
 
 def test_the_timer_of_a_stopped_master_is_only_enabled():
     state = timers.parse("spark-master.service ActiveState=inactive\r\n")
-    assert timers.start_commands(state, [catalogue.BACKUP_TIMER]) == [["enable", "spark-backup.timer"]]
+    assert timers.start_commands(state, [service_definitions.BACKUP_TIMER]) == [["enable", "spark-backup.timer"]]
 
 
 def test_a_backup_that_is_being_retried_is_not_a_change():
@@ -47,7 +47,7 @@ def test_a_backup_that_is_being_retried_is_not_a_change():
         "spark-backup.timer ActiveState=active UnitFileState=enabled\r\n"
         "spark-backup.service ActiveState=activating UnitFileState=static\r\n"
     )
-    assert timers.start_commands(state, [catalogue.BACKUP_TIMER]) == []
+    assert timers.start_commands(state, [service_definitions.BACKUP_TIMER]) == []
 
 
 @pytest.mark.parametrize("url", [URL, f"{URL}\n", "", None])

@@ -8,7 +8,7 @@ import subprocess
 import jinja2
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import UNITS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import UNITS
 
 
 def test_no_template_depends_on_the_controller() -> None:

@@ -8,7 +8,7 @@ import project
 import pytest
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DEFAULTS, DRILLS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DEFAULTS, DRILLS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import Drill, Needs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import Timeout
 

@@ -11,7 +11,7 @@ import project
 import pytest
 from project import ROOT
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import Drill, Needs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import document as report
 
@@ -196,7 +196,7 @@ def test_invalid_option_exits_before_any_playbook_runs(
 
 def test_every_drill_has_a_deployment_with_an_inventory() -> None:
     known = {deployment.name: deployment for deployment in script.DEPLOYMENTS}
-    assert {one.deployment for one in catalogue.DRILLS.values()} <= set(known)
+    assert {one.deployment for one in definitions.DRILLS.values()} <= set(known)
     assert [deployment.name for deployment in known.values() if not (ROOT / deployment.inventory / "hosts.yml").exists()] == []
     assert [deployment.name for deployment in known.values() if deployment.after and deployment.after not in known] == []
 

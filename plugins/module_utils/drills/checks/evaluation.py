@@ -125,7 +125,7 @@ def judge(plan: Mapping[str, Any], recorded: Recorded, bounds: Mapping[str, Any]
     try:
         checks = tuple(_allow(CHECKS[name](facts), allowed) for name in names)
     except KeyError as error:
-        raise BoundsError(f"there is no threshold {error} for the drill {plan.get('drill')}; see catalogue.py") from error
+        raise BoundsError(f"there is no threshold {error} for the drill {plan.get('drill')}; see definitions.py") from error
     return Judged(
         checks=checks,
         allowances=tuple({"check": name, "why": why} for name, why in allowed.items() if name in {check.name for check in checks}),

@@ -15,9 +15,9 @@ from typing import Any
 from urllib.parse import quote
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import baseline
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DRILLS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import judge_medians
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import APACHE, KINDS, SPARKD, Drill
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import document as reports
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.rendering import fill

@@ -12,7 +12,7 @@ from dataclasses import asdict, dataclass, replace
 from random import Random
 from typing import Any, TypeVar
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DRILLS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import ANYBODY, JOBS, SUBMISSIONS, Drill
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Fault, Pause, Refusal, Scene, Step, Undo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.steps.workers import lost_workers

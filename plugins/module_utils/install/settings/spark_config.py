@@ -8,7 +8,6 @@ import shlex
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import has_launcher
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import launcher
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings import (
     connectors,
@@ -26,6 +25,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settin
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import Secret, is_secret
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.spark_security import is_secure
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software import python_packages
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import has_launcher
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.connectors import configured
 from ansible_collections.spark_ha.standalone.plugins.module_utils.table_catalog import settings as catalog_settings
 

@@ -7,9 +7,9 @@ import stat
 from pathlib import Path
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import procfs
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import LAUNCHER_UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import LauncherFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import LauncherRequest
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import LAUNCHER_UNITS
 
 #: Job limits need these cgroup controllers.
 NEEDED_CONTROLLERS = ("memory", "cpu")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import AUXILIARY, Service
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import AUXILIARY, Service
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
     log_command,
     start_advice,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import re
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import as_variables
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import network
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.ensemble import managed_ensemble

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.catalogue import restart_effect
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import has_missed, newest_change
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.runtimes import MIXED_VERSION_EFFECTS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import restart_effect
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
     abbreviate,
 )

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 from drill_recordings import BOUNDS, GONE, KILL, SILENT, STANDBY, Drill, all_noted, begin, healed, leads, next_one, noted, ran, step
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DRILLS, bounds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evaluation import CHECKS, judge, judge_medians
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.evidence import Check
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, bounds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import APACHE, KINDS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.records.recording import parse
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.thresholds import (
@@ -69,7 +69,7 @@ def test_unknown_check_or_threshold_raises_an_error() -> None:
         Drill(["failovr"]).evaluate()
     drill = Drill(["failover"])
     del drill.bounds["max_failover_s"]
-    with pytest.raises(InModules, match=r"no threshold 'max_failover_s' for the drill leader_kill.*catalogue\.py"):
+    with pytest.raises(InModules, match=r"no threshold 'max_failover_s' for the drill leader_kill.*definitions\.py"):
         drill.evaluate()
 
 

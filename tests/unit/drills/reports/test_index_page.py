@@ -7,7 +7,7 @@ from made_report import LATE, TWICE, check, made, series
 from pages import HOSTILE, Page
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.baseline import BASELINES
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DRILLS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.index_page import Entry, newest, page, rows
 
 

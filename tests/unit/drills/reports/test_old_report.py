@@ -7,7 +7,7 @@ from pathlib import Path
 from drill_recordings import Drill
 from pages import Page
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DRILLS, bounds
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS, bounds
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import document as report
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import index_page
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import page as report_page

@@ -8,7 +8,7 @@ import pytest
 from made_report import LATE, TWICE, check, made
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.baseline import BASELINES
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DRILLS
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports.document import (
     MAIN_CHECKS,
     ReportError,

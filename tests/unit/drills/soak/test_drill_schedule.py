@@ -7,7 +7,7 @@ from itertools import pairwise
 
 import pytest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills import definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import Drill, Needs
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.scene import Fault, Pause, Refusal, Scene, Step, Undo, Wait
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.soak import fault_sequence as soak
@@ -172,17 +172,17 @@ def test_every_soak_drill_builds_steps_for_any_target() -> None:
             {name: f"10.0.0.{place}" for place, name in enumerate(hosts)},
             settings,
         )
-        drawn = soak.candidates(catalogue.DRILLS, soak.shape_of(scene))
+        drawn = soak.candidates(definitions.DRILLS, soak.shape_of(scene))
         assert len(drawn) >= 12, drawn
         hit = set()
         for name in drawn:
             for target in range(6):
                 turn = soak.Turn(1, 0.0, name, 7.5, target)
-                steps = soak.steps_of_turn(catalogue.DRILLS[name].steps(soak.scene_of_turn(scene, turn)), turn.hold_s)
+                steps = soak.steps_of_turn(definitions.DRILLS[name].steps(soak.scene_of_turn(scene, turn)), turn.hold_s)
                 faults = [step for step in steps if isinstance(step, Fault)]
                 assert faults, name
                 assert all(step.host in hosts for step in faults), name
                 if name == "worker_kill":
                     hit |= {step.host for step in faults}
         assert hit == {"b", "c"}
-    assert set(soak.WEIGHTS) <= set(soak.candidates(catalogue.DRILLS, LAB))
+    assert set(soak.WEIGHTS) <= set(soak.candidates(definitions.DRILLS, LAB))

@@ -13,8 +13,8 @@ import yaml
 from drill_scenes import scene
 from jinja2.nativetypes import NativeEnvironment
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.catalogue import DRILLS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.checks.leader import NOBODY_S
+from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.definitions import DRILLS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.drill import APACHE, KINDS, SPARKD, Drill
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import faults as same_faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.host import rollback
