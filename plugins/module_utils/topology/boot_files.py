@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.host_script import HEADER, combined
+from ansible_collections.spark_ha.standalone.plugins.module_utils.host_script import HEADER, build_script
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import UNITS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology import etc_hosts, marked_block, restore_names
 
@@ -32,16 +32,11 @@ WantedBy=multi-user.target
 """
 
 
-def script() -> str:
-    """Return restore_names.py and the modules that it imports as one script, because the collection is not installed on the hosts."""
-    return combined(marked_block, etc_hosts, restore_names)
-
-
 def contents(path: str, text: str, own_names: Iterable[str], python: str) -> dict[str, str]:
     """Return the content of each file. ``text`` is the rendered content of the hosts file at ``path``."""
     saved = {"lines": marked_block.split(text)[1], "own_names": list(dict.fromkeys(own_names))}
     return {
         SAVED: json.dumps(saved, indent=1) + "\n",
-        SCRIPT: script(),
+        SCRIPT: build_script(restore_names, [etc_hosts, marked_block]),
         UNIT: HEADER + _UNIT.format(units=" ".join(UNITS), python=python, script=SCRIPT, path=path, saved=SAVED),
     }
