@@ -1,4 +1,4 @@
-# Run `make` to list the commands. All commands use the virtual environment .venv, which scripts/bootstrap creates.
+# Run `make` to list the main commands. All commands use the virtual environment .venv, which scripts/bootstrap creates.
 
 SHELL := /bin/sh
 .DELETE_ON_ERROR:
@@ -6,7 +6,6 @@ SHELL := /bin/sh
 MAKEFLAGS += --no-print-directory
 
 INVENTORY ?= inventory/lab
-SCENARIO ?= default
 # The commit from which `make release-gate` upgrades a cluster.
 export PREVIOUS_RELEASE ?= 02c36b3e
 bin := .venv/bin
@@ -23,16 +22,17 @@ export PYTHONUNBUFFERED := 1
 # Without cached bytecode, every Python process would compile all modules that it imports.
 unexport PYTHONDONTWRITEBYTECODE
 
-# A line that starts with "##@" is a heading in the list, and "##" after a target is its description.
+# A line that starts with "##@" is a heading in the list, and "##" after a target is its description. The list must fit on one screen, so
+# docs/contributing/testing.md and releasing.md describe the other targets.
 .PHONY: help
 help:
-	@echo "Commands of spark-ha. docs/development.md describes their variables, and docs/contributing/testing.md the tests."
-	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@ / {printf "%s%s\n", gap, substr($$0, 5); gap = "\n"} /^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@printf '\nVariables: docs/development.md. More commands: testing.md and releasing.md in docs/contributing.\n'
 
-##@ Lab
+##@ Run a cluster
 
 .PHONY: cluster
-cluster: ## Create three lab hosts, deploy a secure cluster on them and run a word count; SECURE=0 deploys an open cluster
+cluster: ## Deploy a secure cluster on three new lab hosts, and run a word count
 	@scripts/lab-security $(INVENTORY) $(SECURE)
 	@$(lab_up)
 	@$(stage) "Cluster" $(play) site.yml
@@ -42,7 +42,7 @@ cluster: ## Create three lab hosts, deploy a secure cluster on them and run a wo
 	@scripts/next-steps $(INVENTORY)
 
 .PHONY: lab
-lab: ## Create the lab hosts without deploying a cluster
+lab:
 	@$(lab_up)
 
 .PHONY: lab-image
@@ -50,14 +50,14 @@ lab-image:
 	@scripts/lab up -i $(INVENTORY) --tags lab_install
 
 .PHONY: status
-status: .venv/spark-ha-stamp ## Show the masters, workers and ZooKeeper servers; fail if the cluster is unhealthy
+status: .venv/spark-ha-stamp ## Show the masters, workers and ZooKeeper servers; fail if one is unhealthy
 	@$(play) playbooks/status.yml
 
 # The environment may use the name SPARK for something else, such as a path, so only its value 1 is taken from there.
 demo_spark = $(if $(filter environment,$(origin SPARK)),$(filter 1,$(SPARK)),$(SPARK))
 
 .PHONY: demo
-demo: ## Run a sparkd cluster on loopback, submit a job and kill the leader (needs no root); SPARK=1 runs Spark's word count
+demo: ## Kill the leader of a loopback cluster during a job (no root); SPARK=1 uses Spark
 	@case "$(demo_spark)" in "" | 0 | 1) ;; *) echo "SPARK=$(demo_spark): the value must be 1 or 0" >&2; exit 2 ;; esac
 	@scripts/demo $(if $(filter 1,$(demo_spark)),--spark)
 
@@ -66,7 +66,7 @@ down: .venv/spark-ha-stamp ## Remove the lab hosts, but keep the downloads and t
 	@scripts/lab down -i $(INVENTORY)
 	@scripts/lab-security $(INVENTORY) reset
 
-##@ Drills
+# Drills
 
 MINUTES ?= 60
 SEED ?= 1
@@ -74,15 +74,15 @@ KIND ?= sparkd
 soak_daemons = -e "spark_daemons=$(KIND)" $(if $(filter apache,$(KIND)),-e cluster_secure=false)
 
 .PHONY: drills
-drills: .venv/spark-ha-stamp ## Run all failover drills on new lab hosts (hours), or some: make drills KINDS=sparkd TAGS=leader
+drills: .venv/spark-ha-stamp ## Run failover drills on new lab hosts: all (hours), or KINDS=sparkd TAGS=leader
 	@$(stage) "Drills-" scripts/drills $(if $(KINDS),--kinds "$(KINDS)") $(if $(TAGS),--tags "$(TAGS)") $(if $(DRILLS),--drills "$(DRILLS)")
 
 .PHONY: drills-quick
-drills-quick: .venv/spark-ha-stamp ## Run five drills on the running lab (4 to 12 minutes)
+drills-quick: .venv/spark-ha-stamp ## Run five failover drills on the running lab (4 to 12 minutes)
 	@$(stage) "Drills-" $(play) playbooks/drills/quick.yml
 
 .PHONY: soak
-soak: .venv/spark-ha-stamp ## Inject random faults into the lab under load: make soak MINUTES=60 SEED=1 KIND=sparkd
+soak: .venv/spark-ha-stamp ## Inject random faults into the lab under load: MINUTES=60 SEED=1 KIND=sparkd
 	@case "$(MINUTES)x$(SEED)" in *[!0-9x]* | x* | *x) echo "MINUTES=$(MINUTES) SEED=$(SEED): both values must be whole numbers" >&2; exit 2 ;; esac
 	@case "$(KIND)" in sparkd | apache) ;; *) echo "KIND=$(KIND): the daemon implementation must be sparkd or apache" >&2; exit 2 ;; esac
 	@scripts/lab-security $(INVENTORY) $(SECURE)
@@ -90,7 +90,7 @@ soak: .venv/spark-ha-stamp ## Inject random faults into the lab under load: make
 	@$(stage) "Cluster" $(play) site.yml $(soak_daemons)
 	@$(stage) "Soak-" $(play) playbooks/drills/soak.yml $(soak_daemons) -e "drill_minutes=$(MINUTES)" -e "drill_seed=$(SEED)"
 
-##@ Tests before a commit
+##@ Develop
 
 # A stage name that ends in "-" prints no time afterwards, so that pytest's summary is the last line of output.
 slowest := --durations 10 --durations-min 10
@@ -98,13 +98,13 @@ slowest := --durations 10 --durations-min 10
 processes = -n "$$(scripts/test-processes $(1))"
 
 .PHONY: test
-test: validate-tools check integration-core ## Run ruff, mypy, unit tests, the fault simulation and a few tests with real ZooKeeper and Spark
+test: validate-tools check integration-core ## Run `make check`, and a few tests with real ZooKeeper and Spark
 
 .PHONY: test-extra
-test-extra: lint docs molecule-ci plays-ci integration-extra ## Run the other tests of CI (needs root)
+test-extra: lint docs molecule-ci plays-ci integration-extra
 
 .PHONY: check
-check: lint-python unit ## Run ruff, mypy, unit tests and the fault simulation
+check: lint-python unit ## Run ruff, mypy, the unit tests and the fault simulation
 
 .PHONY: tools
 tools:
@@ -133,13 +133,13 @@ lint: lint-python tools-lint ## Run ruff, mypy, yamllint and ansible-lint
 workload_tests := tests/simulation/test_workload.py
 
 .PHONY: unit
-unit: tools-check ## Run unit tests and the fault simulation
+unit: tools-check
 	@$(stage) "Unit tests" pytest -q $(call processes,python) --dist worksteal $(slowest) tests/unit tests/simulation --ignore $(workload_tests)
 
-##@ Simulations and random tests
+# Simulations and random tests
 
 .PHONY: workloads
-workloads: tools-check ## Check the scheduler's efficiency on simulated workloads
+workloads: tools-check
 	@$(stage) "Workload simulations" pytest -q $(call processes,cpu-bound) $(slowest) $(workload_tests)
 
 SIMULATION_SEEDS := 2000
@@ -147,13 +147,13 @@ DATA_LOSS_SEEDS := 200
 QUEUE_SEEDS := 1000
 
 .PHONY: simulations
-simulations: tools-check ## Run the simulations with more and other seeds: make simulations SEED=5000
+simulations: tools-check
 	@$(stage) "Simulations-" env SPARKD_FIRST_SEED=$(SEED) SPARKD_SIM_SEEDS=$(SIMULATION_SEEDS) \
 	  SPARKD_DATA_LOSS_SEEDS=$(DATA_LOSS_SEEDS) SPARKD_QUEUE_SEEDS=$(QUEUE_SEEDS) \
 	  pytest -q $(call processes,cpu-bound) $(slowest) tests/simulation --ignore $(workload_tests)
 
 .PHONY: new-seeds
-new-seeds: tools-check-java ## Run a short form of simulations, fuzz and differential: make new-seeds SEED=5000
+new-seeds: tools-check-java
 	@$(MAKE) simulations SIMULATION_SEEDS=300 DATA_LOSS_SEEDS=30 QUEUE_SEEDS=150
 	@$(MAKE) fuzz FUZZ=100000
 	@$(MAKE) differential SEQUENCES=200
@@ -161,24 +161,24 @@ new-seeds: tools-check-java ## Run a short form of simulations, fuzz and differe
 FUZZ ?= 1000000
 
 .PHONY: fuzz
-fuzz: tools-check ## Fuzz the parsers of Spark's RPC protocol: make fuzz FUZZ=20000 SEED=1
+fuzz: tools-check
 	@$(stage) "Fuzzing-" python tests/fuzz/fuzz_rpc.py --inputs $(FUZZ) $(if $(SEED),--seed $(SEED))
 
 SEQUENCES := 1000
 
 .PHONY: differential
-differential: tools-check-java ## Compare Apache's Master with sparkd's core on 1,000 random event sequences (about 6 minutes)
+differential: tools-check-java
 	@$(stage) "Differential test-" env SPARKD_FIRST_SEED=$(SEED) SPARKD_DIFFERENTIAL=$(SEQUENCES) \
 	  pytest -q tests/integration/apache/test_differential.py
 
-##@ Playbook and deployment tests
+# Playbook and deployment tests
 
 .PHONY: plays
 plays: tools-check-haproxy ## Test playbooks and modules with Ansible on this machine
 	@$(stage) "Playbook tests" pytest -q $(call processes,python) $(slowest) tests/plays
 
 .PHONY: plays-newest
-plays-newest: tools-check-haproxy ## Run the playbook tests with the newest supported ansible-core (needs micromamba)
+plays-newest: tools-check-haproxy
 	@$(stage) "Playbook tests on the newest ansible-core-" scripts/newest-ansible pytest -q $(call processes,python) $(slowest) tests/plays
 
 .PHONY: plays-ci
@@ -186,22 +186,18 @@ plays-ci: tools-check-haproxy
 	@$(stage) "Playbook tests" pytest -q $(call processes,python) $(slowest) -m "not (gate or slow)" tests/plays
 
 .PHONY: molecule
-molecule: tools-molecule ## Run one Molecule scenario in containers: make molecule SCENARIO=single
-	@$(stage) "Molecule $(SCENARIO)" scripts/molecule $(SCENARIO)
+molecule: tools-molecule ## Test a deployment in containers: SCENARIO=single
+	@$(stage) "Molecule $(or $(SCENARIO),default)" scripts/molecule $(or $(SCENARIO),default)
 
 .PHONY: molecule-ci
 molecule-ci: tools-molecule
 	@$(stage) "Molecule example" scripts/molecule example
 
-.PHONY: molecule-all
-molecule-all: tools-molecule ## Run all Molecule scenarios in sequence
-	@set -e; for scenario in $(patsubst molecule/%/molecule.yml,%,$(wildcard molecule/*/molecule.yml)); do $(stage) "Molecule $$scenario" scripts/molecule $$scenario; done
-
 .PHONY: vm-test
-vm-test: ## Test the lab (FORM=short or full) or power cuts of a deployed host (FORM=deployed) on a stock Debian in QEMU
+vm-test:
 	@$(stage) "VM test" scripts/vm-test "$(DEBIAN)" "$(FORM)"
 
-##@ Integration tests
+# Integration tests
 
 integration_tools := tools-browser-faketime-haproxy-prometheus-connectors-docs
 # Runs the integration tests that the argument selects.
@@ -215,10 +211,6 @@ endef
 downloads: tools-check-java
 	@$(stage) "Downloads" scripts/spark-homes --download
 
-.PHONY: integration
-integration: downloads $(integration_tools) ## Run all integration tests with real ZooKeeper, Spark, Chromium and Prometheus
-	$(call integration_tests,not interop)
-
 # The other files are not collected, because they may import tools that `make test` does not install.
 core_tests = $(sort $(shell grep -rl mark.core tests/integration --include='test_*.py'))
 .PHONY: integration-core
@@ -230,119 +222,60 @@ integration-extra: downloads $(integration_tools)
 	$(call integration_tests,not (core or gate or interop or slow))
 
 .PHONY: gate-tests
-gate-tests: downloads $(integration_tools) workloads ## Run the slow tests that the release gate runs instead of CI
+gate-tests: downloads $(integration_tools) workloads
 	@$(stage) "Spark 3.5" scripts/spark-homes --download 3.5
 	@$(stage) "Playbook tests of the gate" pytest -q $(call processes,python) $(slowest) -m gate tests/plays
 	@$(stage) "Integration tests of the gate-" pytest -v $(call processes,spark) --dist loadfile $(slowest) -m "gate and not interop" tests/integration
 
 .PHONY: slow
-slow: downloads $(integration_tools) ## Run the slow playbook and integration tests that run weekly instead of in CI
+slow: downloads $(integration_tools)
 	@$(stage) "Spark 3.5" scripts/spark-homes --download 3.5
 	@$(stage) "Slow playbook tests" pytest -q $(call processes,cpu-bound) $(slowest) -m slow tests/plays
 	@$(stage) "Slow integration tests-" pytest -v $(slowest) -m "slow and not interop" tests/integration
 
-# These files contain the tests that run on several Spark versions, and the tests that `make integration` skips.
+# These files contain the tests that run on several Spark versions, and the other tests that are marked `interop`.
 interop_tests = $(sort $(wildcard tests/integration/*/test_spark_*.py) $(shell grep -rl mark.interop tests/integration --include='test_*.py'))
 .PHONY: interop
-interop: tools-check-java-browser-haproxy-connectors ## Run applications of all tested Spark versions on sparkd: make interop INTEROP='-k shell'
+interop: tools-check-java-browser-haproxy-connectors
 	@$(stage) "Interoperability-" scripts/spark-homes pytest $(INTEROP) $(interop_tests)
 
-##@ Lab scenarios (KEEP_LAB=1 keeps the hosts for the next run)
-
-.PHONY: connectors
-connectors: tools-check-java-connectors ## Test S3, Iceberg, Delta Lake, Kafka and PostgreSQL on a new secure lab (needs root and micromamba)
-	@$(stage) "Connectors-" pytest -v $(slowest) tests/lab/connectors
-
-.PHONY: dead-host
-dead-host: tools-check ## Test the recipes for streams and scheduled jobs on a new secure lab that loses a host for good (needs root)
-	@$(stage) "Dead host-" pytest -v -s tests/lab/faults/test_dead_host.py
-
-.PHONY: native-engine
-native-engine: tools-check ## Test a native job through a spill and the loss of a host on a new lab with separate users (needs root)
-	@$(stage) "Native engine-" pytest -v -s tests/lab/faults/test_native.py
+# Lab scenarios
 
 RUNS := 1
 
-.PHONY: host-loss
-host-loss: tools-check-java ## Measure the loss of a host and disk load on a new lab with the example inventory (needs root and cc): make host-loss RUNS=3
-	@$(stage) "Host loss-" env HOST_LOSS_RUNS=$(RUNS) pytest -v -s tests/lab/host_loss
+# scripts/lib/lab_scenarios.py defines the scenarios.
+.PHONY: lab-test
+lab-test: ## Run a scenario on new lab hosts (SCENARIO=faults), or list the scenarios
+	@SOAK_SEED="$(SEED)" HOST_LOSS_RUNS="$(RUNS)" scripts/lab-test "$(SCENARIO)"
 
-.PHONY: unattended
-unattended: tools-check-java ## Test cleanup, backups, heartbeats and idle sessions on a new lab with the example inventory (needs root)
-	@$(stage) "Unattended operation-" pytest -v -s tests/lab/unattended
-
-.PHONY: versions
-versions: tools-check-java ## Test extra Python and Spark versions, and job progress, on a new lab with separate users (needs root)
-	@$(stage) "Python and Spark versions-" pytest -v -s tests/lab/versions
-
-.PHONY: drills-recommended
-drills-recommended: tools-check ## Run the drills that lose a host, a daemon or ZooKeeper on a new lab with the example inventory (needs root)
-	@$(stage) "Recommended drills-" pytest -v -s tests/lab/faults/test_recommended_drills.py
-
-.PHONY: running-work
-running-work: tools-check ## Rotate secrets, restart and restore a new lab with the example inventory while jobs run (needs root)
-	@$(stage) "Running work-" pytest -v -s -x $(slowest) tests/lab/faults/test_running_work.py
-
-.PHONY: faults
-faults: tools-check ## Run five drills of drills-recommended, one rotation of running-work, and dead-host on the same lab (needs root)
-	@$(stage) "Faults-" pytest -v -s $(slowest) -m "not slow" tests/lab/faults
-
-.PHONY: pipeline-soak
-pipeline-soak: tools-check ## Count the rows of a schedule and a stream through 30 minutes of faults on a new lab (needs root): make pipeline-soak SEED=1
-	@$(stage) "Pipeline soak-" env SOAK_SEED=$(SEED) pytest -v -s tests/lab/faults/test_pipeline_soak.py
-
-.PHONY: example-upgrade
-example-upgrade: tools-check ## Upgrade the example inventory of PREVIOUS_RELEASE on a new lab while jobs run (needs root)
-	@$(stage) "Upgrade of the example-" pytest -v -s -x $(slowest) tests/lab/upgrade tests/lab/older_release
-
-.PHONY: new-ubuntu
-new-ubuntu: tools-check ## Deploy the README's inventory to hosts with sudo-rs, a sudo password and a firewall (needs root and micromamba)
-	@$(stage) "New Ubuntu hosts-" scripts/newest-ansible pytest -v -s -x tests/lab/new_ubuntu
-
-.PHONY: keycloak
-keycloak: downloads tools-check-haproxy ## Test single sign-on with Keycloak on a new lab host (needs root, Maven and oauth2-proxy)
-	@$(stage) "Keycloak-" pytest -v $(slowest) tests/lab/keycloak
-
-.PHONY: damaged-hosts
-damaged-hosts: downloads ## Test the diagnosis of firewalls, wrong names and failing services on a new secure lab (needs root)
-	@$(stage) "Damaged hosts-" pytest -v -s tests/lab/damaged_hosts
-
-.PHONY: changing-hosts
-changing-hosts: downloads ## Test package updates, an upgrade to Debian 13, and the replacement of a host on a new secure lab (needs root)
-	@$(stage) "Changing hosts-" pytest -v -s -x tests/lab/changing_hosts
-
-##@ Benchmarks
+# Benchmarks
 
 .PHONY: bench
-bench: tools-check-java-bench ## Measure failover, recovery and throughput of sparkd and Apache's daemons (about an hour)
+bench: tools-check-java-bench ## Measure failover and throughput of sparkd and Apache's daemons (about an hour)
 	@$(stage) "Bench-" python tests/bench/failover $(BENCH)
 
-.PHONY: bench-stock
-bench-stock: tools-check-java ## Measure stock Spark through the crash, stop and power cut of `make host-loss` on a new lab (needs root)
-	@$(stage) "Stock Spark-" pytest -v -s tests/lab/stock_spark
-
 .PHONY: bench-deploy
-bench-deploy: tools-check ## Measure site.yml on 3, 12 and 30 lab hosts: make bench-deploy BENCH='--against COMMIT'
+bench-deploy: tools-check
 	@$(stage) "Deployment bench-" python tests/bench/deployment $(BENCH)
 
-##@ Manual
+# Manual
 
 .PHONY: docs
-docs: tools-docs ## Build the manual as a site with search in .cache/site; fail if a link is broken
+docs: tools-docs ## Build the manual in .cache/site; fail if a link is broken
 	@$(stage) "Manual-" python scripts/docs
 
 .PHONY: screenshots
-screenshots: tools-browser ## Regenerate docs/images from a running cluster and the last leader_kill report: make screenshots URL=http://LEADER:8080
+screenshots: tools-browser
 	@$(stage) "Screenshots-" python scripts/screenshots "$$URL"
 
-##@ Release
+# Release
 
 .PHONY: release-gate
-release-gate: .venv/spark-ha-stamp ## Test the current commit for a release (hours), or run one stage: make release-gate STAGES=upgrade
+release-gate: .venv/spark-ha-stamp
 	@scripts/release-gate $(STAGES)
 
 .PHONY: release-check
-release-check: .venv/spark-ha-stamp ## Run the weekly tests that passed least recently: make release-check FOR=2h; without FOR, all (a day)
+release-check: .venv/spark-ha-stamp
 	@scripts/release-check $(if $(FOR),--for "$(FOR)") $(PARTS)
 
 .PHONY: ci
@@ -350,10 +283,10 @@ ci:
 	@.ci/run
 
 .PHONY: release
-release: .venv/spark-ha-stamp ## Build the collection and the sparkd wheel from the last commit into dist/: make release REPOSITORY=URL
+release: .venv/spark-ha-stamp
 	@$(stage) "Release-" $(bin)/python scripts/release --repository "$$REPOSITORY"
 
-##@ Cleaning
+# Cleaning
 
 .PHONY: clean
 clean: ## Remove the caches that tests and tools leave in the checkout

@@ -1,7 +1,7 @@
 ---
 # The release gate runs this scenario. It deploys the default cluster on three hosts, one of which initially accepts only a password.
 # Runs the security checks, every command in the README, and a restore into a rebuilt cluster. Then turns security off, migrates to
-# Apache's daemons and repeats the quick commands. `make faults` runs the drills.
+# Apache's daemons and repeats the quick commands. `make lab-test SCENARIO=faults` runs the drills.
 scenario:
   test_sequence:
     - destroy

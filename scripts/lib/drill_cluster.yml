@@ -1,6 +1,6 @@
 ---
 # `make drills` passes these variables, so that sparkd and the Apache daemons run the drills on equal clusters with static allocation.
-# `make drills-recommended` tests the defaults.
+# `make lab-test SCENARIO=drills-recommended` tests the defaults.
 cluster_secure: false
 spark_auto_size: false
 spark_job_limits: false

@@ -22,7 +22,7 @@ class Baseline:
     source: str = "docs/performance.md"
 
 
-#: `make bench-stock` measures these two values.
+#: `make lab-test SCENARIO=bench-stock` measures these two values.
 _KILLED = Baseline(38.3, "1 run, Spark 4.3.0, session 40 s")
 _STOPPED = Baseline(39.8, "1 run, Spark 4.3.0: a stopped master leaves its session open")
 

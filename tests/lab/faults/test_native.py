@@ -7,7 +7,7 @@ from helper_files import HELPERS
 from host_loss import faults
 from labs import until
 
-#: `make faults` omits this file, because it deploys another Spark version.
+#: `make lab-test SCENARIO=faults` omits this file, because it deploys another Spark version.
 pytestmark = pytest.mark.slow
 VARIABLES = {
     "spark_version": "4.1.4",

@@ -22,7 +22,7 @@ VARIABLES = {
 def previous(tmp_path_factory):
     """A checkout of PREVIOUS_RELEASE with its own .venv."""
     if not os.environ.get("PREVIOUS_RELEASE"):
-        pytest.fail("PREVIOUS_RELEASE is not set. Set it to a commit, or run make example-upgrade.", pytrace=False)
+        pytest.fail("PREVIOUS_RELEASE is not set. Set it to a commit, or run make lab-test SCENARIO=example-upgrade.", pytrace=False)
     checkout = tmp_path_factory.mktemp("previous")
     run("git", "clone", "--shared", "--no-checkout", ROOT, checkout)
     run("git", "checkout", "--quiet", os.environ["PREVIOUS_RELEASE"], cwd=checkout)

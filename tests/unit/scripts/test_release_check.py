@@ -8,7 +8,8 @@ from project import ROOT
 from release_repository import commit, create_repository, run_script
 
 MAKEFILE = """\
-fuzz slow interop example-upgrade:
+lab-test: $(SCENARIO)
+fuzz slow interop example-upgrade added:
 \t@echo ran $@; test "$$STOP" != $@ || kill -KILL 0; test "$$EDIT" != $@ || touch edited; test "$$FAIL" != $@
 drills:
 \t@echo ran $(KINDS) on $(TAGS)
@@ -104,6 +105,15 @@ def test_a_result_of_release_0_6_is_read(check, tmp_path):
     record = json.loads(path.read_text())
     path.write_text(json.dumps({key: record[key] for key in ("result", "commit", "arguments", "seconds")}))
     assert check("fuzz") == (0, [])
+
+
+def test_a_new_lab_scenario_becomes_a_weekly_part(check, tmp_path, capsys):
+    with (tmp_path / "scripts/lib/lab_scenarios.py").open("a") as table:
+        table.write('SCENARIOS["added"] = LabScenario("A new scenario", "tests/lab/added")\n')
+    commit(tmp_path, "-am", "second")
+    check("--weekly-names")
+    assert "added" in capsys.readouterr().out.split()
+    assert check("added") == (0, ["added"])
 
 
 def test_every_part_runs_weekly_or_in_the_gate(capsys):

@@ -4,6 +4,7 @@ import pytest
 from release_repository import commit, create_repository, run_script
 
 MAKEFILE = """\
+lab-test: $(SCENARIO)
 ci gate-tests new-seeds example-upgrade faults:
 \t@echo ran $@; test "$$STOP" != $@ || kill -KILL 0; test "$$EDIT" != $@ || touch edited
 \t@if test "$$TARGET" = $@; then echo "$$SUMMARY"; else echo "===== 3 passed, 1 skipped in 61.20s (0:01:01) ====="; fi
