@@ -45,6 +45,8 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - name: Check the runner's Podman
+        run: .ci/check-podman
       # The lab containers need root. On Ubuntu, scripts/bootstrap installs no browser, so the tests use the runner's Chrome.
       - name: Run the part
         env:

@@ -52,16 +52,19 @@ jobs:
         run: |
           go install github.com/oauth2-proxy/oauth2-proxy/v7@v7.15.6
           sudo install "$(go env GOPATH)/bin/oauth2-proxy" /usr/local/bin/
+      - name: Check the runner's Podman
+        run: .ci/check-podman
       # The lab containers need root. On Ubuntu, scripts/bootstrap installs no browser, so the tests use the runner's Chrome.
       - name: Run the part
         run: |
           sudo chown -R root:root .
           sudo env CHROMIUM="$(command -v google-chrome)" make release-check PARTS="$PART"
+      # A job that reaches its timeout is cancelled.
       - name: Make the reports readable
-        if: failure()
+        if: failure() || cancelled()
         run: sudo chown -R "$USER" reports
       - uses: actions/upload-artifact@v4
-        if: failure()
+        if: failure() || cancelled()
         with:
           name: reports-${{ matrix.part }}
           path: reports
