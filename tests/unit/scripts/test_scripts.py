@@ -138,7 +138,7 @@ def test_make_test_needs_no_containers_and_ends_with_pytest() -> None:
     assert names.index("ruff") < names.index("Unit tests"), "fast checks must run before slow tests"
 
 
-TEST_TARGETS = re.findall(r"(?m)^test(?:-extra)?:[^#]*", (ROOT / "Makefile").read_text())
+TEST_TARGETS = re.findall(r"(?m)^test(?:-extra)?:[^#\n]*", (ROOT / "Makefile").read_text())
 CI_STAGES = ["tools", *(stage for target in TEST_TARGETS for stage in target.split()[1:])]
 
 
