@@ -15,7 +15,7 @@ from jinja2 import Undefined
 
 from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import endpoint, in_order, is_unresolved
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import GROUPS, JOB_GROUPS, SPARK_GROUPS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network import is_address
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.tcp_probe import is_ip_address
 
 Groups = Mapping[str, Sequence[str]]
 #: The value of cluster_layout.
@@ -137,9 +137,9 @@ def peers_with_variables(
         facts = variables.get("ansible_facts") or {}
         address = _address(host, variables)
         candidates = [] if is_unresolved(variables) else _candidates(variables, facts, address)
-        ip = selected.get(host, next((text for text in candidates if is_address(text) and ":" not in text), ""))
+        ip = selected.get(host, next((text for text in candidates if is_ip_address(text) and ":" not in text), ""))
         own = [address, host, *([_short(host)] if short[_short(host)] == 1 else [])]
-        names = [name for name in dict.fromkeys(own) if not is_address(name)]
+        names = [name for name in dict.fromkeys(own) if not is_ip_address(name)]
         keys = []
         for kind in ("ed25519", "ecdsa", "rsa"):
             key = facts.get(f"ssh_host_key_{kind}_public")
@@ -163,7 +163,7 @@ def _lines(addresses: Iterable[str]) -> str:
 
 
 def _short(host: str) -> str:
-    return host if is_address(host) else host.split(".")[0]
+    return host if is_ip_address(host) else host.split(".")[0]
 
 
 def _candidates(variables: Mapping[str, Any], facts: Mapping[str, Any], address: str) -> list[str]:

@@ -13,8 +13,6 @@ import socket
 import subprocess
 import sys
 import time
-from concurrent.futures import ThreadPoolExecutor
-from concurrent.futures import TimeoutError as FutureTimeout
 from pathlib import Path
 from typing import Any, cast
 
@@ -53,6 +51,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.sche
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import command_line
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
 
 DOCUMENTATION = r"""
 module: preflight_host
@@ -329,24 +328,8 @@ def noexec(path: str) -> bool:
 
 def resolve(names: list[str]) -> dict[str, list[str]]:
     """Return the IPv4 addresses of each name. The list is empty if the lookup fails or times out."""
-
-    def one(name: str) -> list[str]:
-        try:
-            return sorted({str(entry[4][0]) for entry in socket.getaddrinfo(name, None, socket.AF_INET, socket.SOCK_STREAM)})
-        except OSError:
-            return []
-
-    result: dict[str, list[str]] = {}
-    pool = ThreadPoolExecutor(max_workers=16)
-    pending = {name: pool.submit(one, name) for name in names}
-    until = time.monotonic() + RESOLVE_SECONDS
-    for name, future in pending.items():
-        try:
-            result[name] = future.result(timeout=max(0.05, until - time.monotonic()))
-        except FutureTimeout:
-            result[name] = []
-    pool.shutdown(wait=False, cancel_futures=True)
-    return result
+    results = tcp_probe.look_up_in_parallel(lambda name: tcp_probe.resolve_in_family(name, socket.AF_INET), names, RESOLVE_SECONDS)
+    return {name: sorted(addresses or ()) for name, addresses in results.items()}
 
 
 def distribution() -> Distribution:

@@ -10,7 +10,7 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_int
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import Inventory, Problem, show
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import is_loopback
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.tcp_probe import is_loopback
 
 #: Spark parses spark://host:port with java.net.URI, which rejects underscores and a last label that starts with a digit.
 LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"

@@ -12,6 +12,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
+
 
 @dataclass(frozen=True)
 class Node:
@@ -112,6 +114,5 @@ def outcomes(nodes: Nodes, links: Iterable[Link], results: Mapping[str, Mapping[
         if "errors" in source and destination.get("stopped"):
             port = tested_port(link.ports)
             error = source["errors"].get(f"{nodes[link.destination].ip}:{port}", "")
-            # If no process listens on the port, a refused connection shows that the packets arrive.
-            found[link] = "" if error == "refused" and port in destination["closed"] else error
+            found[link] = error if tcp_probe.is_blocked(error, is_listening=port not in destination["closed"]) else ""
     return found

@@ -11,7 +11,7 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network, network_report
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Node, Nodes, tested_port
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.tcp_probe import REFUSED
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import Blockage
 
 #: The result of the module cluster_probe for each reachable host.
@@ -50,8 +50,8 @@ def failed_links(probes: Probes, nodes: Nodes, errors: Mapping[str, Mapping[str,
     """Return the error of each failed link. `errors` has each source's errors by endpoint. A refusal passes where nothing listens."""
     failed = {}
     for link in links_of(nodes):
-        error = errors.get(link.source, {}).get(endpoint(nodes, link))
-        if error and (error != REFUSED or _is_listening(probes[link.destination], nodes[link.destination].ip, link)):
+        error = errors.get(link.source, {}).get(endpoint(nodes, link), "")
+        if tcp_probe.is_blocked(error, _is_listening(probes[link.destination], nodes[link.destination].ip, link)):
             failed[link] = error
     return failed
 

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import daemon_kind as daemon_kind
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.tcp_probe import is_loopback
 
 PROPERTIES = (
     "LoadState",
@@ -176,14 +177,6 @@ def moved_reason(name: str, now: Collection[str], bound: Collection[str]) -> str
     if not own or not wanted or own & wanted:
         return ""
     return f"it listens on {', '.join(sorted(own))}, but {name} now resolves to {', '.join(sorted(wanted))}"
-
-
-def is_loopback(address: str) -> bool:
-    """Return whether a text is localhost, or an IPv4, IPv6 or IPv4-mapped loopback address."""
-    try:
-        return ipaddress.ip_address(address.removeprefix("::ffff:")).is_loopback
-    except ValueError:
-        return address == "localhost"
 
 
 def loopback_reason(name: str, now: Collection[str], bound: Collection[str]) -> str:

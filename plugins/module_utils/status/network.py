@@ -6,14 +6,14 @@ The total number of lookups therefore grows linearly with the number of hosts.
 
 from __future__ import annotations
 
-import ipaddress
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
-from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import is_loopback, moved_reason
+from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import moved_reason
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.tcp_probe import is_ip_address, is_loopback
 
 MASTER, WORKER, ZOOKEEPER = catalogue.MASTER.group, catalogue.WORKER.group, catalogue.ZOOKEEPER.group
 SPARK = frozenset(catalogue.SPARK_GROUPS)
@@ -46,7 +46,7 @@ class Node:
     @property
     def planned_address(self) -> str:
         """The address that site.yml would write for the host's name, or an empty string if site.yml selects or looks up the address."""
-        if is_address(self.name) or not self.network.get("is_managed"):
+        if is_ip_address(self.name) or not self.network.get("is_managed"):
             return ""
         return self.cluster_ip or (self.ssh_address if self.ssh_address in self.network["addresses"] else "")
 
@@ -130,7 +130,7 @@ def _peer_names(node: Node, by_name: Mapping[str, Node], owners: Mapping[str, st
     """Yield a message for each peer name that resolves wrongly on `node`. Unreachable peers are skipped, because DNS may omit them."""
     for name, result in node.network["names"].items():
         peer = by_name.get(name)
-        if peer is None or peer is node or result is None or is_address(name) or name == "localhost":
+        if peer is None or peer is node or result is None or is_ip_address(name) or name == "localhost":
             continue
         if reason := _unusable(peer.name, result["addresses"]):
             yield reason
@@ -148,12 +148,3 @@ def _unusable(name: str, addresses: Sequence[str]) -> str:
     if not addresses:
         return f"{name} does not resolve"
     return f"{name} resolves to the loopback address {addresses[0]}" if is_loopback(addresses[0]) else ""
-
-
-def is_address(text: str) -> bool:
-    """Return whether a text is an IP address."""
-    try:
-        ipaddress.ip_address(text)
-    except ValueError:
-        return False
-    return True

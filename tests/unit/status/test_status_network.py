@@ -11,6 +11,7 @@ import pytest
 from ansible_collections.spark_ha.standalone.plugins.filter.status_peers import status_peers
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemon_process import listeners
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import loopback_reason, quorum_ports
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import network_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, judge
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render
@@ -137,10 +138,9 @@ def test_listeners_are_read_from_the_kernel() -> None:
         assert "127.0.0.1" in listeners()[server.getsockname()[1]]
 
 
-def test_a_hanging_lookup_does_not_block_the_probe(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_hanging_lookup_does_not_block_the_probe() -> None:
     release = threading.Event()
-    monkeypatch.setattr(network_probe, "look_up", lambda *_: release.wait())
-    assert network_probe.look_up_all({"a": 0}, {}, 0.01) == {"a": None}
+    assert tcp_probe.look_up_in_parallel(lambda _name: release.wait(), ["a"], 0.01) == {"a": None}
     release.set()
 
 

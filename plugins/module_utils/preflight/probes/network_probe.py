@@ -23,12 +23,8 @@ TIMEOUT_S = 5.0
 
 def can_bind(name: str) -> bool:
     """Return whether a name or an address resolves to an address of this host, other than loopback."""
-    try:
-        with socket.socket() as probe:
-            probe.bind((name, 0))
-            return not probe.getsockname()[0].startswith("127.")
-    except OSError:
-        return False
+    addresses = tcp_probe.resolve_in_family(name, socket.AF_INET)
+    return bool(addresses) and not tcp_probe.is_loopback(addresses[0]) and tcp_probe.can_bind_address(addresses[0])
 
 
 def listen(address: str, ports: Sequence[int], lifetime_s: float, control: str = CONTROL) -> None:
