@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network import ZOOKEEPER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import ZOOKEEPER
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import Host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network import MASTER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import MASTER
 
 #: Matches a probe's error that TLS or the probe's credentials caused.
 ACCESS_ERROR = re.compile(r"SSL\w*Error|HTTP 40[13]|run site\.yml")

@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import Problem as Problem
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network import MASTER, WORKER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import MASTER, WORKER
 
 
 @dataclass(frozen=True)

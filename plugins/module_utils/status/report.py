@@ -14,7 +14,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.ensembl
     server_state,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings, Host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network import MASTER, WORKER, ZOOKEEPER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import MASTER, WORKER, ZOOKEEPER
 
 SCHEMA = "spark-ha/status/1"
 

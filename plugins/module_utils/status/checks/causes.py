@@ -7,11 +7,11 @@ import re
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import as_variables
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status import network
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status import network_facts as network
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.ensemble import managed_ensemble
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import abbreviate, log_command
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import Cause, ClusterView, Findings, Host, Problem
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network import MASTER, ZOOKEEPER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import MASTER, ZOOKEEPER
 
 #: Maps the code of each symptom on a host to its unit. No cause explains a unit that is stopped.
 SYMPTOM_UNITS = {

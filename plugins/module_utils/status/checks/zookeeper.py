@@ -16,7 +16,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.message
     start_advice,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network import ZOOKEEPER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import ZOOKEEPER
 
 
 def check_managed_ensemble(view: ClusterView, findings: Findings) -> None:
