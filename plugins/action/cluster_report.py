@@ -41,16 +41,16 @@ class ActionModule(DocumentedAction):
         defaults = {"cluster_secure": True, "spark_separate_users": False, "zookeeper_tls": cluster.secure}
         at_default = [name for name in PROTECTIONS if enabled[name] == defaults[name]]
         hosts, skipped = _hosts(variables, KNOWN_GROUPS[1:] if cluster.external else KNOWN_GROUPS, at_default)
-        connections = status_connections.evaluate(variables, args["failed_links"])
-        report = runnable(judge(cluster, hosts, time.time(), connections.blockage))
+        network_test = status_connections.evaluate(variables, args["failed_links"])
+        report = runnable(judge(cluster, hosts, time.time(), network_test.connections, network_test.firewall_fix))
         report["skipped_workers"] = skipped
         # `skipped` lists the workers that were unreachable at the start of this playbook run. They cannot rejoin the run, and Ansible
         # already exits with an error for them. If only these workers have problems, this task neither waits nor fails.
         settled = {problem["host"] for problem in report["problems"]} <= set(skipped)
         report["time"] = datetime.now(UTC).isoformat(timespec="milliseconds")
         started = args["started"] or time.time()
-        result: dict[str, Any] = {"report": report, "started": started, "again": False, "failed_links": connections.failed}
-        if connections.failed and not args["failed_links"]:
+        result: dict[str, Any] = {"report": report, "started": started, "again": False, "failed_links": network_test.failed}
+        if network_test.failed and not args["failed_links"]:
             self._display.display("Some connections between the hosts failed. Testing them again.", stderr=True)
             time.sleep(PAUSE_S)
             return {**result, "again": True}

@@ -6,7 +6,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import endpoint, is_unresolved
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import MASTER, WORKER, ZOOKEEPER, peer_groups
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import MASTER, WORKER, ZOOKEEPER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import peer_groups
 
 #: Maps each group to the variable with its service's port. The status probe connects to this port to test a peer's resolved address.
 PORT_VARIABLES = {MASTER: "spark_master_webui_port", WORKER: "spark_worker_webui_port", ZOOKEEPER: "zookeeper_client_port"}

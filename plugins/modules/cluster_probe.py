@@ -156,7 +156,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit import has_replaced_java, is_outdated
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import daemon_kind
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import class_archive, health_metrics
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status import last_backup, network_probe, security_probe, suspensions
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status import network_probe, security_probe, suspensions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import text_or_empty
 from ansible_collections.spark_ha.standalone.plugins.module_utils.verify.rules import RECORD
 
@@ -422,7 +422,8 @@ def probe_host(params: dict[str, Any], external: list[tuple[str, int]]) -> dict[
         "network": responses["network"],
         "units": with_errors(responses["units"], params["masked_directories"]),
         "master": responses.get("master"),
-        "last_backup": last_backup.parse(metrics or ""),
+        # A user without sudo cannot read the master's state directory, so the backups' times come from the metrics.
+        "last_backup": master_health["last_backup"],
         "daily_backup": master_health["daily_backup"],
         "disks": master_health["disks"] + worker_health["disks"] + measure_disks(params["zookeeper_dirs"]),
         "suspensions": 0 if metrics is None else suspensions.parse(metrics),

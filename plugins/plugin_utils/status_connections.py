@@ -3,21 +3,22 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_status
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_report, network_status
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import Blockage
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
 
 
 @dataclass(frozen=True)
 class Evaluation:
-    """The result of one round. `failed` has this round's failed links as JSON, and `blockage` those that also failed in the last round."""
+    """The result of one round. `failed` has this round's failed links as JSON, and `connections` those that also failed previously."""
 
     failed: str = ""
-    blockage: Blockage | None = None
+    connections: Sequence[FailedConnection] = ()
+    firewall_fix: str = ""
 
 
 def plan(variables: Mapping[str, Any], earlier_failures: str) -> str:
@@ -42,7 +43,11 @@ def evaluate(variables: Mapping[str, Any], earlier_failures: str) -> Evaluation:
     earlier = {Link(*link) for link in json.loads(earlier_failures or "[]")}
     blocked = {link: error for link, error in failed.items() if link in earlier}
     firewalls = {name: result.get("firewall", "") for name, result in measured.items()}
-    return Evaluation(json.dumps(list(failed)) if failed else "", network_status.blockage(probes, nodes, blocked, firewalls))
+    return Evaluation(
+        failed=json.dumps(list(failed)) if failed else "",
+        connections=[network_status.to_failed_connection(probes, nodes, link, error) for link, error in blocked.items()],
+        firewall_fix=network_report.describe_blocked(nodes, blocked, firewalls) if blocked else "",
+    )
 
 
 def _probes(variables: Mapping[str, Any]) -> dict[str, Any]:

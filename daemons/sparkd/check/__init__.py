@@ -1,7 +1,7 @@
 """The parts of `sparkd check`.
 
-queries    reads the masters' reports
-rules      finds the problems in the reports; `workers` and `schedules` have the rules for these subjects
-heartbeat  requests the heartbeat URL
-deadline   limits the duration of blocking requests
+queries        reads the masters' reports
+network_facts  converts the masters' probes to the input of shared/network_rules.py
+rules          finds the problems in the reports; `workers` and `schedules` have the rules for these subjects
+heartbeat      requests the heartbeat URL
 """

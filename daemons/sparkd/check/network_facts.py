@@ -1,74 +1,54 @@
-"""Find the names that a master cannot resolve, and the running services that it cannot reach. No I/O."""
+"""Convert the masters' probes to the facts that the network rules evaluate. No I/O."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from ..shared import tcp_probe
-from ..shared.health import Problem
+from ..shared.network_rules import FailedConnection, HostFacts, Lookup, NetworkFacts
 from .queries import Connection, MasterReport
 
-FIREWALL_FIX = "allow all TCP connections between the cluster's hosts; ansible-playbook playbooks/status.yml prints the firewall rules"
-NAMES_FIX = "run ansible-playbook site.yml, which repairs /etc/hosts, or correct that host's DNS"
 
-
-def check_names(masters: Sequence[MasterReport]) -> Iterator[Problem]:
-    """Yield a problem for each master that cannot resolve the name of a running host. DNS may omit a host that is down."""
-    for master in masters:
-        names = [one.host for one in master.connections if one.error == tcp_probe.UNRESOLVED and _host_is_up(one.host, masters)]
-        if names:
-            message = f"the master on {master.host} cannot resolve these names: {', '.join(dict.fromkeys(names))}"
-            yield Problem("name_resolution", master.host, message, NAMES_FIX)
-
-
-def blocked_connections(masters: Sequence[MasterReport]) -> list[tuple[str, Connection]]:
-    """Return each failed connection to a running service, with the host of the master that made it."""
-    blocked = []
+def build_network_facts(masters: Sequence[MasterReport]) -> NetworkFacts:
+    """Return the facts about the hosts that are up. A lost host is a problem of its own."""
+    lookups: dict[str, dict[str, Lookup]] = {host: {} for host in _find_running_hosts(masters)}
+    failed = []
     for master in masters:
         for connection in master.connections:
-            if connection.error not in ("", tcp_probe.UNRESOLVED) and _should_accept(connection, masters):
-                blocked.append((master.host, connection))
-    return blocked
-
-
-def check_ports(masters: Sequence[MasterReport]) -> Iterator[Problem]:
-    """Yield one problem for all blocked connections."""
-    blocked = blocked_connections(masters)
-    ports: dict[tuple[str, str, str], set[int]] = {}
-    for source, connection in blocked:
-        ports.setdefault((source, connection.host, connection.error), set()).add(connection.port)
-    pairs = []
-    for (source, host, error), numbers in sorted(ports.items()):
-        pairs.append(f"{source} -> {host}: {', '.join(map(str, sorted(numbers)))} ({error})")
-    destinations = {connection.host for _, connection in blocked}
-    if pairs:
-        host = destinations.pop() if len(destinations) == 1 else ""
-        yield Problem("port_blocked", host, f"a failover needs these blocked TCP connections: {'; '.join(pairs)}", FIREWALL_FIX)
+            if connection.error == tcp_probe.UNRESOLVED:
+                lookups[master.host][connection.host.lower()] = Lookup(addresses=())
+            elif connection.error and connection.host in lookups:
+                failed.append(
+                    FailedConnection(
+                        source=master.host,
+                        destination=connection.host,
+                        ports=str(connection.port),
+                        error=connection.error,
+                        is_listening=_is_listening(connection, masters),
+                        is_zookeeper=connection.service != "master",
+                    )
+                )
+    return NetworkFacts([HostFacts(host, name=host, lookups=lookups[host]) for host in sorted(lookups)], failed)
 
 
 def zookeeper_errors(host: str, masters: Sequence[MasterReport]) -> set[str]:
     """Return the masters' results for the client port of a ZooKeeper server. An empty string shows that the server is running."""
-    return {connection.error for connection in _connections_to(host, masters) if connection.service == "zookeeper"}
-
-
-def _connections_to(host: str, masters: Sequence[MasterReport]) -> Iterator[Connection]:
-    """Yield all masters' probes of a host."""
+    errors: set[str] = set()
     for master in masters:
-        for connection in master.connections:
-            if connection.host == host:
-                yield connection
+        errors.update(probe.error for probe in master.connections if probe.host == host and probe.service == "zookeeper")
+    return errors
 
 
-def _host_is_up(host: str, masters: Sequence[MasterReport]) -> bool:
-    """Return whether a host's master has reported, or the host has responded to any master's probe."""
-    errors = {connection.error for connection in _connections_to(host, masters)}
-    return any(master.host == host for master in masters) or not errors.isdisjoint(("", tcp_probe.REFUSED))
+def _find_running_hosts(masters: Sequence[MasterReport]) -> set[str]:
+    """Return the hosts whose master has reported, and the hosts that have responded to any master's probe."""
+    hosts = {master.host for master in masters if master.host}
+    for master in masters:
+        hosts.update(connection.host for connection in master.connections if connection.error in ("", tcp_probe.REFUSED))
+    return hosts
 
 
-def _should_accept(connection: Connection, masters: Sequence[MasterReport]) -> bool:
-    """Return whether only the network explains a failed connection. A stopped service or a lost host is a problem of its own."""
-    if connection.error != tcp_probe.REFUSED:
-        return _host_is_up(connection.host, masters)
+def _is_listening(connection: Connection, masters: Sequence[MasterReport]) -> bool:
+    """Return whether the reports show that a connection's service is running."""
     if connection.service == "master":
         return any(f"{master.host}:{connection.port}" in _endpoints(master) for master in masters if master.host == connection.host)
     # The result of `srvr` can be some seconds old, so a current probe must also show that the server is running.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 
 from ..core.expected_workers import CONNECTED, ListedWorker, hosts_in, in_service, missing_hosts
-from ..shared import health
+from ..shared import causes, health
 from ..shared.health import Problem
 from .queries import MasterReport
 
@@ -21,17 +21,18 @@ def expected_hosts(masters: Sequence[MasterReport]) -> set[str] | None:
     return hosts_in([master.expected_workers for master in masters if master.expected_workers is not None])
 
 
-def check_workers(workers: Sequence[ListedWorker], expected: Collection[str] | None) -> Iterator[Problem]:
+def check_workers(leader: MasterReport, expected: Collection[str] | None) -> Iterator[Problem]:
     """Yield the expected workers that are missing, and the workers in service that cannot work."""
+    workers = leader.workers
     if expected is None and not workers:
         yield Problem("worker_missing", "", "the leader lists no workers", f"start a worker, and check its log: {LOG_COMMAND}")
     for host in missing_hosts(workers, expected):
         yield Problem("worker_missing", host, f"{host} is in conf/workers, but the leader lists no worker on that host", REPAIR_OR_REMOVE)
     for worker in in_service(workers, expected):
-        yield from _check_worker(worker)
+        yield from _check_worker(worker, leader.host)
 
 
-def _check_worker(worker: ListedWorker) -> Iterator[Problem]:
+def _check_worker(worker: ListedWorker, leader_host: str) -> Iterator[Problem]:
     if worker.state not in CONNECTED:
         yield health.worker_down(worker.host, f"({worker.id} is {worker.state})", REPAIR_OR_REMOVE)
     elif worker.state == "DECOMMISSIONED":
@@ -40,4 +41,4 @@ def _check_worker(worker: ListedWorker) -> Iterator[Problem]:
         yield health.worker_excluded(worker.host, worker.exclusion, LOG_COMMAND)
     elif worker.error:
         fix = f"check that the leader can reach the worker's web UI, and check the log: {LOG_COMMAND}"
-        yield health.worker_down(worker.host, f"({worker.error})", fix)
+        yield health.worker_down(worker.host, f"({worker.error})", fix).as_symptom_of([causes.lookup_fault(leader_host)])

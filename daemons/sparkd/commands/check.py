@@ -6,7 +6,6 @@ import argparse
 import itertools
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict
 from pathlib import Path
 
 from ..check import heartbeat, rules
@@ -43,7 +42,7 @@ def run(argv: list[str]) -> int:
         problems = heartbeat.send(url)
     problems = list(dict.fromkeys([*problems, *_send_schedule_heartbeats(masters, schedule_urls)]))
     if args.json:
-        print_json({"healthy": not problems, "problems": [asdict(problem) for problem in problems], "notes": notes})
+        print_json({"healthy": not problems, "problems": [problem.to_json() for problem in problems], "notes": notes})
     else:
         for note in notes:
             report(f"note: {note}")

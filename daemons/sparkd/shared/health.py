@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from urllib.parse import urlsplit
 
@@ -24,16 +24,48 @@ RENEW = "run ansible-playbook site.yml; if the inventory supplies the certificat
 
 @dataclass(frozen=True)
 class Problem:
-    """A health problem and its fix. `host` is empty if the problem concerns the complete cluster."""
+    """A health problem and its fix. `host` is empty if the problem concerns the complete cluster.
+
+    causes.py has the values of `faults` and `explained_by`. If the problem is omitted as a symptom, its cause reports `consequence`.
+    """
 
     code: str
     host: str
     message: str
     fix: str
+    faults: frozenset[str] = frozenset()
+    explained_by: frozenset[str] = frozenset()
+    consequence: str = ""
+
+    def as_symptom_of(self, faults: Iterable[str], consequence: str = "") -> Problem:
+        """Return a copy that is omitted if another problem shows one of the faults."""
+        return replace(self, explained_by=frozenset(faults), consequence=consequence)
+
+    def to_json(self) -> dict[str, str]:
+        """Return the documented fields."""
+        return {"code": self.code, "host": self.host, "message": self.message, "fix": self.fix}
 
     def __str__(self) -> str:
         """Return the problem and its fix as one line."""
         return f"{self.message}; {self.fix}"
+
+
+@dataclass
+class Findings:
+    """The results of the health rules. A rule only adds to these lists. Only problems make the cluster unhealthy."""
+
+    problems: list[Problem] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+
+    def add_problem(self, code: str, host: str, message: str, fix: str, explained_by: Iterable[str] = ()) -> None:
+        """Record a problem."""
+        self.problems.append(Problem(code, host, message, fix).as_symptom_of(explained_by))
+
+
+def abbreviate_list(names: Sequence[str]) -> str:
+    """Return the first names of a list that may be long."""
+    return ", ".join(names[:5]) + (f" and {len(names) - 5} more" if len(names) > 5 else "")
 
 
 def iso_time(seconds: float) -> str:

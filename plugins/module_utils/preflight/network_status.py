@@ -1,18 +1,17 @@
-"""Plan and evaluate the status's form of the network test, which opens no listeners. No I/O.
+"""Plan the status's form of the network test, which opens no listeners, and collect the failed connections. No I/O.
 
 The status has already probed each host, so the plan includes only reachable hosts, and knows the ports on which a service listens.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import name_list
-from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network, network_report
+from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.network import Link, Node, Nodes, tested_port
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import Blockage
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
 
 #: The result of the module cluster_probe for each reachable host.
 Probes = Mapping[str, Mapping[str, Any]]
@@ -61,20 +60,17 @@ def _is_listening(probe: Mapping[str, Any], ip: str, link: Link) -> bool:
     return any(address.removeprefix("::ffff:") in (ip, *_WILDCARDS) for address in listeners)
 
 
-def blockage(probes: Probes, nodes: Nodes, blocked: Mapping[Link, str], firewalls: Mapping[str, str]) -> Blockage | None:
-    """Describe the blocked links. `firewalls` has the firewall program of each host on which it is known."""
-    if not blocked:
-        return None
-    needed = [link for link in blocked if _failover_needs(probes, nodes, link)]
-    consequence = ", and a failover needs them" if needed else ""
-    destinations = {link.destination for link in needed or blocked}
-    return Blockage(
-        message=f"new TCP connections{_summarize(needed or blocked)} are blocked{consequence}",
-        fix=network_report.describe_blocked(nodes, blocked, {name: firewalls.get(name, "") for name in nodes}),
-        host=next(iter(destinations)) if len(destinations) == 1 else "",
-        breaks_failover=bool(needed),
-        sources=frozenset(link.source for link in needed),
-        affects_zookeeper=any(nodes[link.destination].ports[link.ports] in _FAILOVER_SOURCES for link in needed),
+def to_failed_connection(probes: Probes, nodes: Nodes, link: Link, error: str) -> FailedConnection:
+    """Return a failed link as a fact for the network rules."""
+    destination = nodes[link.destination]
+    return FailedConnection(
+        source=link.source,
+        destination=link.destination,
+        ports=link.ports,
+        error=error,
+        is_listening=_is_listening(probes[link.destination], destination.ip, link),
+        is_zookeeper=destination.ports[link.ports] in _FAILOVER_SOURCES,
+        is_needed_in_failover=_failover_needs(probes, nodes, link),
     )
 
 
@@ -83,12 +79,3 @@ def _failover_needs(probes: Probes, nodes: Nodes, link: Link) -> bool:
         return False
     users = _FAILOVER_SOURCES.get(nodes[link.destination].ports[link.ports], ("masters", "workers"))
     return any(kind in nodes[link.source].kinds for kind in users)
-
-
-def _summarize(links: Collection[Link]) -> str:
-    """Return the hosts and the ports as a part of a sentence. A single source is named, because its own rules may be the cause."""
-    sources = sorted({link.source for link in links})
-    destinations = sorted({link.destination for link in links})
-    ports = sorted({link.ports for link in links}, key=tested_port)
-    origin = f" from {sources[0]}" if len(sources) == 1 else ""
-    return f"{origin} to {name_list(destinations)} ({'port' if len(ports) == 1 else 'ports'} {name_list(ports)})"

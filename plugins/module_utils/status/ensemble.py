@@ -6,8 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import ZOOKEEPER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ZOOKEEPER, ClusterView, Host
 
 
 @dataclass(frozen=True)

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import Host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import MASTER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import MASTER, Host
 
 #: Matches a probe's error that TLS or the probe's credentials caused.
 ACCESS_ERROR = re.compile(r"SSL\w*Error|HTTP 40[13]|run site\.yml")
@@ -42,8 +41,3 @@ def access_error(page: Mapping[str, Any]) -> str:
     """Return a suffix for a message with the probe's error, if TLS or the credentials caused that error."""
     error = str(page.get("error") or "")
     return f": {error}" if ACCESS_ERROR.search(error) else ""
-
-
-def abbreviate(names: Sequence[str]) -> str:
-    """Return the first names of a list that may be long."""
-    return ", ".join(names[:5]) + (f" and {len(names) - 5} more" if len(names) > 5 else "")

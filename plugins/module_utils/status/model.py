@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import Findings as Findings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import Problem as Problem
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import MASTER, WORKER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
+
+MASTER = catalogue.MASTER.group
+WORKER = catalogue.WORKER.group
+ZOOKEEPER = catalogue.ZOOKEEPER.group
 
 
 @dataclass(frozen=True)
@@ -84,37 +90,14 @@ class Cluster:
 
 
 @dataclass(frozen=True)
-class Blockage:
-    """The connections between the hosts that are blocked. ``host`` is their destination, or empty if there are several.
-
-    ``sources`` and ``affects_zookeeper`` describe only the connections that a failover needs.
-    """
-
-    message: str
-    fix: str
-    host: str
-    breaks_failover: bool
-    sources: frozenset[str]
-    affects_zookeeper: bool
-
-
-@dataclass(frozen=True)
-class Cause:
-    """A problem that explains other problems. ``symptoms`` has their codes and hosts, and a lost quorum adds its own symptoms."""
-
-    problem: Problem
-    symptoms: frozenset[tuple[str, str]]
-    affects_zookeeper: bool
-
-
-@dataclass(frozen=True)
 class ClusterView:
     """The inventory with its probe results, and the facts that several rules derive from them. ``now_s`` is the Unix time."""
 
     cluster: Cluster
     inventory: Sequence[Host]
     now_s: float
-    blockage: Blockage | None = None
+    failed_connections: Sequence[FailedConnection] = ()
+    firewall_fix: str = ""
 
     @cached_property
     def hosts(self) -> list[Host]:
@@ -168,6 +151,14 @@ class ClusterView:
         """Return the leader's entry for the worker that runs on a host, or an empty mapping."""
         return self.listed_workers.get(host.part("worker").get("id", ""), {})
 
+    def hosts_with_outdated_secret(self, secret: str) -> list[str]:
+        """Return the names of the hosts that missed a change of one of sparkd's secrets."""
+        if self.cluster.daemons != "sparkd":
+            return []
+        versions = {host.name: host.part("secret_versions")[secret] for host in self.hosts if secret in host.part("secret_versions")}
+        newest = max(versions.values(), default=0)
+        return [name for name, version in versions.items() if version < newest]
+
     def in_maintenance(self, host: Host) -> bool:
         """Return whether a host's worker is drained. An unreachable host counts only if it runs no other service."""
         if "id" in host.part("worker"):
@@ -176,27 +167,3 @@ class ClusterView:
             return False
         # A worker that was stopped for maintenance reports no id, so it is matched by its host.
         return any(worker.get("drained") and worker["host"] in (host.name, host.address) for worker in self.listed_workers.values())
-
-
-@dataclass
-class Findings:
-    """The results of the rules so far. Only problems make the cluster unhealthy."""
-
-    problems: list[Problem] = field(default_factory=list)
-    notes: list[str] = field(default_factory=list)
-    warnings: list[str] = field(default_factory=list)
-    causes: list[Cause] = field(default_factory=list)
-
-    def cause(self, cause: Cause) -> None:
-        """Record a problem that explains later problems."""
-        self.problems.append(cause.problem)
-        self.causes.append(cause)
-
-    def problem(self, code: str, host: str, message: str, fix: str) -> None:
-        """Record a problem."""
-        self.problems.append(Problem(code, host, message, fix))
-
-    def keep_only_lost_hosts(self) -> None:
-        """Discard all warnings, and all problems except unreachable hosts."""
-        self.problems = [problem for problem in self.problems if problem.code == "host_lost"]
-        self.warnings.clear()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import asdict
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import AUXILIARY, SERVICE_GROUPS, Service
@@ -13,8 +12,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.ensembl
     managed_ensemble,
     server_state,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings, Host
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import MASTER, WORKER, ZOOKEEPER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import MASTER, WORKER, ZOOKEEPER, ClusterView, Findings, Host
 
 SCHEMA = "spark-ha/status/1"
 
@@ -46,7 +44,7 @@ def build_report(view: ClusterView, findings: Findings) -> dict[str, Any]:
         "ensemble": _ensemble_entry(view),
         "hosts": [_host_entry(view, host) for host in view.hosts],
         "left_out": [host.name for host in view.inventory if not host.asked],
-        "problems": [asdict(problem) for problem in findings.problems],
+        "problems": [problem.to_json() for problem in findings.problems],
         "notes": findings.notes,
         "warnings": findings.warnings,
     }

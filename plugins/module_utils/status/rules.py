@@ -9,6 +9,7 @@ Hosts that --limit excludes are not evaluated.
 
 To add a rule, write a function in the module of status/checks for its subject, and list it in ``RULES``. Add a new problem code to
 docs/reference/status-json.md. If the rule needs new data from the hosts, collect it in the module cluster_probe.
+The network's rules are in sparkd/shared/network_rules.py, and sparkd/shared/causes.py explains how a rule marks a cause or a symptom.
 """
 
 from __future__ import annotations
@@ -17,13 +18,15 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any
 
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.causes import put_causes_first
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.checks import (
     auxiliary,
-    causes,
     deployment,
     hosts,
     masters,
     protection,
+    restarts,
     workers,
     zookeeper,
 )
@@ -32,7 +35,6 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.message
     reset_command,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import (
-    Blockage,
     Cluster,
     ClusterView,
     Findings,
@@ -43,13 +45,13 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.report 
 
 __all__ = ["NO_PYTHON", "RULES", "SCHEMA", "Cluster", "Host", "Problem", "judge", "lacks_python", "reset_command"]
 
-#: The rules run in this order, which is also the order of their findings in the report.
-RULES: tuple[Callable[[ClusterView, Findings], None], ...] = (
-    # An expired certificate makes services appear to be down, so it is reported first.
+Rule = Callable[[ClusterView, Findings], None]
+
+#: The order of the rules does not affect the report.
+RULES: tuple[Rule, ...] = (
     protection.check_security,
-    causes.check_names,
-    causes.check_connections,
-    causes.check_restarts,
+    hosts.check_network,
+    restarts.check_restarts,
     masters.check_each_master,
     masters.check_one_leader,
     masters.check_upload_copies,
@@ -61,9 +63,9 @@ RULES: tuple[Callable[[ClusterView, Findings], None], ...] = (
     zookeeper.check_external_ensemble,
     masters.check_latchkeepers,
     auxiliary.check_services,
+    auxiliary.check_event_logs,
     auxiliary.check_connect,
     deployment.check_implementations,
-    causes.omit_symptoms,
     deployment.check_enabled,
     deployment.check_verification,
     deployment.check_records,
@@ -72,27 +74,40 @@ RULES: tuple[Callable[[ClusterView, Findings], None], ...] = (
     deployment.check_replaced_java,
     protection.check_outdated_secrets,
     protection.check_authorities,
-    # The next rule discards earlier findings if the probes lacked credentials. Most new rules belong above this comment.
     protection.check_missing_variable,
     deployment.check_class_archives,
     hosts.check_disks,
     deployment.check_pending_restarts,
-    # The next rule discards earlier findings while security is being turned on or off.
-    protection.check_unfinished_switch,
     masters.check_last_backup,
     masters.check_suspensions,
 )
 
 
-def judge(cluster: Cluster, inventory: Sequence[Host], now_s: float = 0.0, blockage: Blockage | None = None) -> dict[str, Any]:
+def judge(
+    cluster: Cluster,
+    inventory: Sequence[Host],
+    now_s: float = 0.0,
+    failed_connections: Sequence[FailedConnection] = (),
+    firewall_fix: str = "",
+) -> dict[str, Any]:
     """Return the health report, with the state of each host and of the ensemble, all problems and the verdict.
 
-    ``now_s`` is the Unix time against which the certificates are checked.
+    ``now_s`` is the Unix time against which the certificates are checked. The last two arguments are the results of the network test.
     """
-    view = ClusterView(cluster, inventory, now_s, blockage)
+    view = ClusterView(cluster, inventory, now_s, failed_connections, firewall_fix)
     findings = Findings()
-    for rule in RULES:
+    for rule in _select_rules(view):
         rule(view, findings)
+    findings = Findings(put_causes_first(findings.problems), sorted(findings.notes), sorted(findings.warnings))
     if protection.is_open_by_omission(view):  # The report must not show the URLs and the login of a secure cluster.
         view = replace(view, cluster=replace(cluster, secure=False))
     return build_report(view, findings)
+
+
+def _select_rules(view: ClusterView) -> Sequence[Rule]:
+    """Return the rules that apply. With the wrong credentials, the probes show only which hosts are reachable."""
+    if protection.is_switch_unfinished(view):
+        return (protection.check_unfinished_switch, hosts.check_reachable)
+    if protection.has_wrong_credentials(view):
+        return (protection.check_missing_variable, hosts.check_reachable)
+    return RULES

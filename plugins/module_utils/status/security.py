@@ -1,12 +1,11 @@
 """Evaluate the results of security_probe: certificate expiry and unprotected services. No I/O.
 
-``probes`` maps the name of each reachable host to its probe result. A problem is a tuple of code, host, message and fix.
+``probes`` maps the name of each reachable host to its probe result.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import astuple
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import expiry, health
@@ -71,18 +70,18 @@ def certificates(probes: Probes) -> list[dict[str, str]]:
     return sorted(entries, key=lambda entry: entry["expires"])
 
 
-def problems(probes: Probes, now_s: float) -> Iterator[tuple[str, str, str, str]]:
+def problems(probes: Probes, now_s: float) -> Iterator[health.Problem]:
     """Yield the expired certificates and the unprotected services of a secure cluster."""
     for host, first in _earliest(probes):
         if first["not_after"] <= now_s:
-            yield astuple(health.certificate_expiry(host, first["path"], first["not_after"], now_s))
+            yield health.certificate_expiry(host, first["path"], first["not_after"], now_s)
     for host, probe in probes.items():
         for one in probe.get("exposed", ()):
             message = (
                 f"cluster_secure is true, but {SERVICES[one['service']]} on {host} (port {one['port']}) accepts {one['exposure']} requests"
             )
             fix = "run ansible-playbook site.yml; if the problem remains, remove the inventory's properties that override TLS or logins"
-            yield "not_secure", host, message, fix
+            yield health.Problem("not_secure", host, message, fix)
 
 
 def expiry_warnings(probes: Probes, now_s: float) -> list[str]:

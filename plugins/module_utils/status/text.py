@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import abbreviate
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import abbreviate_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text_table import table
 
 
@@ -59,7 +59,7 @@ def _releases(report: Mapping[str, Any]) -> list[str]:
         return []
     if len(hosts_by_release) == 1:
         return [f"Release: spark-ha {next(iter(hosts_by_release))}"]
-    listing = "; ".join(f"{release or 'unknown'} on {abbreviate(names)}" for release, names in hosts_by_release.items())
+    listing = "; ".join(f"{release or 'unknown'} on {abbreviate_list(names)}" for release, names in hosts_by_release.items())
     return [f"Releases of spark-ha: {listing}"]
 
 

@@ -6,6 +6,9 @@ import pytest
 from inventories import PLAIN
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import network_ports
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.causes import ZOOKEEPER_BLOCKED
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import Findings
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import NetworkFacts, check_network
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import status_connections
 
 VARIABLES = PLAIN | {"cluster_secure": True, "spark_daemons": "sparkd", "spark_rest_enabled": True, "spark_shuffle_service": True}
@@ -36,8 +39,11 @@ class Run:
             registered["__status_connections"] = {"measured": {"errors": errors.get(name, {}), "firewall": "ufw"}}
         return status_connections.evaluate(self.variables, earlier)
 
-    def blockage(self, errors):
-        return self.evaluate(errors, self.evaluate(errors).failed).blockage
+    def findings(self, errors):
+        result = self.evaluate(errors, self.evaluate(errors).failed)
+        findings = Findings()
+        check_network(NetworkFacts([], result.connections, result.firewall_fix), findings)
+        return findings
 
 
 @pytest.fixture
@@ -77,18 +83,18 @@ def test_an_unreachable_host_is_not_tested(run):
     ],
 )
 def test_a_refusal_passes_where_nothing_listens_and_only_a_failovers_port_is_a_problem(run, source, endpoint, error, breaks_failover):
-    blockage = run.blockage({source: {endpoint: error}})
-    assert (blockage and blockage.breaks_failover) == breaks_failover
+    findings = run.findings({source: {endpoint: error}})
+    assert (len(findings.problems), len(findings.warnings)) == {None: (0, 0), True: (1, 0), False: (0, 1)}[breaks_failover]
 
 
 def test_the_message_names_the_hosts_and_the_fix_has_preflights_rules(run):
-    blockage = run.blockage({"h0": {"10.0.0.1:2888": "timed out", "10.0.0.1:3888": "timed out"}})
-    assert blockage.message == "new TCP connections from h0 to h1 (ports 2888 and 3888) are blocked, and a failover needs them"
-    assert (blockage.host, blockage.affects_zookeeper) == ("h1", True)
-    assert "ufw prepend allow" in blockage.fix
+    (problem,) = run.findings({"h0": {"10.0.0.1:2888": "timed out", "10.0.0.1:3888": "timed out"}}).problems
+    assert problem.message.startswith("new TCP connections from h0 to h1 (ports 2888, 3888) are blocked, and a failover needs them")
+    assert (problem.host, ZOOKEEPER_BLOCKED in problem.faults) == ("h1", True)
+    assert "ufw prepend allow" in problem.fix
 
 
 def test_a_failure_counts_only_if_the_next_round_repeats_it(run):
     first = run.evaluate({"h0": {"10.0.0.1:7077": "refused"}})
-    assert first.failed and first.blockage is None
-    assert run.evaluate({"h1": {"10.0.0.0:7077": "refused"}}, first.failed).blockage is None
+    assert first.failed and not first.connections
+    assert not run.evaluate({"h1": {"10.0.0.0:7077": "refused"}}, first.failed).connections

@@ -6,7 +6,7 @@ import pytest
 from status_samples import GROUPS, SHARED, codes, master, probes
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import error_lines
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import Blockage
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, judge
 from ansible_collections.spark_ha.standalone.plugins.modules.cluster_probe import is_restarting
 
@@ -15,7 +15,7 @@ STOPPED = {"load": "loaded", "active": "inactive", "sub": "dead"}
 REFUSED = {"serving": False, "error": "Connection refused", "allowed": True}
 LOOKING = {"serving": False, "error": "not part of a quorum", "allowed": True, "looking": True}
 NO_RESPONSE = {"web_url": "http://x", "error": "Connection refused"}
-BLOCKED = Blockage("port 3888 is blocked", "allow it", "", breaks_failover=True, sources=frozenset("abc"), affects_zookeeper=True)
+BLOCKED = [FailedConnection("a", destination, "3888", "timed out", is_listening=True, is_zookeeper=True) for destination in "bc"]
 UNITS = ("zookeeper.service", "spark-master.service", "spark-worker.service")
 
 
@@ -38,8 +38,9 @@ def restarting(error):
     return RUNNING | {"restarting": True, "restarts": 7, "error": error}
 
 
-def report(cluster, blockage=None, **addresses):
-    return judge(SHARED, [Host(name, GROUPS[name], probe, **addresses) for name, probe in cluster.items()], blockage=blockage)
+def report(cluster, failed_connections=(), **addresses):
+    hosts = [Host(name, GROUPS[name], probe, **addresses) for name, probe in cluster.items()]
+    return judge(SHARED, hosts, failed_connections=failed_connections, firewall_fix="allow it")
 
 
 def with_own_name(probe, name, resolved, own, can_bind):
@@ -51,7 +52,10 @@ def with_own_name(probe, name, resolved, own, can_bind):
 def test_a_blocked_port_replaces_the_symptoms_of_a_lost_quorum():
     result = report(without_quorum(), BLOCKED)
     assert codes(result) == ["port_blocked"]
-    assert result["verdict"] == "NOT HEALTHY: port 3888 is blocked; the cluster has no leader"
+    assert result["verdict"] == (
+        "NOT HEALTHY: new TCP connections from a to b, c (port 3888) are blocked, and a failover needs them: "
+        "a -> b: 3888 (timed out); a -> c: 3888 (timed out); the cluster has no leader"
+    )
 
 
 def test_a_blocked_port_does_not_explain_a_stopped_server():
@@ -63,9 +67,26 @@ def test_a_blocked_port_does_not_explain_a_stopped_server():
     ]
 
 
+@pytest.mark.parametrize(("version", "text"), [(1, "missed a rotation"), (2, "cannot take over")])
+def test_a_blocked_port_hides_no_standby_while_there_is_a_leader(version, text):
+    cluster = running_cluster()
+    cluster["a"]["secret_versions"] = {"cluster": 2}
+    cluster["b"] |= {"secret_versions": {"cluster": version}, "master": master("STANDBY") | {"not_ready": "HTTP 503"}}
+    blocked, standby = report(cluster, BLOCKED)["problems"]
+    assert (blocked["code"], text in standby["message"]) == ("port_blocked", True)
+
+
+@pytest.mark.parametrize(("wrong_name", "expected"), [("a", ["name_resolution", "port_blocked"]), ("b", ["name_resolution"])])
+def test_a_wrong_name_explains_only_the_failed_connections_to_its_host(wrong_name, expected):
+    cluster = running_cluster()
+    with_own_name(cluster[wrong_name], wrong_name, ["10.0.0.2"], ["10.0.0.22"], can_bind=False)
+    assert codes(report(cluster, BLOCKED[:1])) == expected
+
+
 def test_a_port_that_no_failover_needs_is_a_warning():
-    result = report(running_cluster(), Blockage("port 7337 is blocked", "allow it", "c", False, frozenset(), False))
-    assert (result["healthy"], result["warnings"]) == (True, ["port 7337 is blocked\nallow it"])
+    shuffle = FailedConnection("b", "c", "7337", "refused", is_listening=True, is_zookeeper=False, is_needed_in_failover=False)
+    result = report(running_cluster(), [shuffle])
+    assert (result["healthy"], result["warnings"]) == (True, ["new TCP connections from b to c (port 7337) are blocked\nallow it"])
 
 
 def test_no_fix_starts_a_running_service():

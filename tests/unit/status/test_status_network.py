@@ -116,7 +116,7 @@ def test_different_and_replaced_javas_are_only_warnings():
     before = judge(CLUSTER, [host("a", java="21"), host("b", java="21")])
     after = judge(CLUSTER, [host("a", java="21", replaced_java=["zookeeper.service", "spark-connect.service"]), host("b", java="25")])
     assert not before["warnings"] and after["problems"] == before["problems"]
-    versions, zookeeper, connect = after["warnings"]
+    connect, versions, zookeeper = after["warnings"]
     assert "different Java versions (21 on a; 25 on b)" in versions
     assert zookeeper.startswith("zookeeper.service on a ") and "site.yml" in zookeeper
     assert connect.startswith("spark-connect.service on a ") and "ends all Connect sessions" in connect

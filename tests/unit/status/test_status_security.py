@@ -130,7 +130,7 @@ def test_an_unfinished_switch_is_the_only_problem() -> None:
 
 def test_pending_restarts_and_new_credentials_are_warnings() -> None:
     result = report(replace(SECURE, new_credentials=True), outdated=["spark-worker.service"])
-    assert result["healthy"] and "playbooks/client.yml" in result["warnings"][0] and "spark-worker.service on a" in result["warnings"][1]
+    assert result["healthy"] and "playbooks/client.yml" in result["warnings"][1] and "spark-worker.service on a" in result["warnings"][0]
 
 
 def test_secrets_of_the_open_cluster_are_reported_until_they_are_invalid(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

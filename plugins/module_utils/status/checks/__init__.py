@@ -1,1 +1,1 @@
-"""The health rules, grouped by subject. ``RULES`` in status/rules.py lists them in order."""
+"""The health rules, grouped by subject. ``RULES`` in status/rules.py lists them."""

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import AUXILIARY, Service
+from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import AUXILIARY, SERVICES, Service
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status import faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
     log_command,
     start_advice,
@@ -13,11 +14,9 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model i
 
 
 def check_services(view: ClusterView, findings: Findings) -> None:
-    """Record the auxiliary services that are not running. The findings about event logs follow those about the history server."""
+    """Record the auxiliary services that are not running."""
     for service in AUXILIARY:
         _check_main_unit(view.hosts, findings, service)
-        if service.name == "history":
-            _check_event_logs(view, findings)
 
 
 def _check_main_unit(hosts: Sequence[Host], findings: Findings, service: Service) -> None:
@@ -27,10 +26,11 @@ def _check_main_unit(hosts: Sequence[Host], findings: Findings, service: Service
         unit = host.units.get(service.unit)
         if unit and unit["active"] != "active":
             message = f"the {what} on {host.name} is not running ({host.describe_unit(service.unit)})"
-            findings.problem(f"{service.name}_down", host.name, message, start_advice(host, service.unit.removesuffix(".service")))
+            fix = start_advice(host, service.unit.removesuffix(".service"))
+            findings.add_problem(f"{service.name}_down", host.name, message, fix, faults.service_faults(host, service))
 
 
-def _check_event_logs(view: ClusterView, findings: Findings) -> None:
+def check_event_logs(view: ClusterView, findings: Findings) -> None:
     """Record the hosts on which applications cannot write event logs."""
     directory = view.cluster.event_log_dir
     for host in view.hosts:
@@ -40,7 +40,7 @@ def _check_event_logs(view: ClusterView, findings: Findings) -> None:
         mounted = event_log["here"]
         enabled = event_log["on"]
         if enabled and not mounted:
-            findings.problem(
+            findings.add_problem(
                 "event_logs_lost",
                 host.name,
                 f"applications cannot start on {host.name} because the event log directory {directory} is not mounted",
@@ -58,14 +58,15 @@ def check_connect(view: ClusterView, findings: Findings) -> None:
         server = host.part("connect")
         if host.units.get("spark-connect.service", {}).get("active") != "active":
             continue
+        explained_by = faults.service_faults(host, SERVICES["connect"])
         if host.units.get("spark-connect-tls.service", {}).get("active", "active") != "active":
             message = f"the Connect server's TLS proxy on {host.name} is not running ({host.describe_unit('spark-connect-tls.service')})"
             log = log_command(host, "spark-connect-tls")
             fix = f"run: ansible {host.name} -b -a 'systemctl start spark-connect-tls'; check the log: {log}"
-            findings.problem("connect_not_ready", host.name, message, fix)
+            findings.add_problem("connect_not_ready", host.name, message, fix, explained_by)
         elif server.get("error"):
             message = f"the Connect server on {host.name} cannot open a session: {server['error']}"
-            findings.problem("connect_not_ready", host.name, message, start_advice(host, "spark-connect"))
+            findings.add_problem("connect_not_ready", host.name, message, start_advice(host, "spark-connect"), explained_by)
         elif server.get("open"):
             message = f"cluster_secure is true, but the Connect server on {host.name} accepts unauthenticated requests"
-            findings.problem("not_secure", host.name, message, "run ansible-playbook site.yml")
+            findings.add_problem("not_secure", host.name, message, "run ansible-playbook site.yml")

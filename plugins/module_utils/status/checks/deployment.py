@@ -8,9 +8,7 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment.records import has_missed, newest_change
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.software.runtimes import MIXED_VERSION_EFFECTS
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import restart_effect
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
-    abbreviate,
-)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import abbreviate_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings
 
 #: The values of UnitFileState with which a unit does not start at boot.
@@ -23,7 +21,7 @@ def check_implementations(view: ClusterView, findings: Findings) -> None:
         for name, unit in host.units.items():
             kind = unit.get("daemons") or view.cluster.daemons
             if kind != view.cluster.daemons:
-                findings.problem(
+                findings.add_problem(
                     "other_daemons",
                     host.name,
                     f"{name} on {host.name} runs the {kind} daemon, but spark_daemons is {view.cluster.daemons}",
@@ -37,7 +35,7 @@ def check_enabled(view: ClusterView, findings: Findings) -> None:
         for name, unit in host.units.items():
             if name != "spark-latchkeeper.service" and unit["active"] == "active" and unit.get("enabled") in NOT_AT_BOOT:
                 message = f"{name} on {host.name} is {unit['enabled']}, so it will not start after a reboot"
-                findings.problem("unit_disabled", host.name, message, "run ansible-playbook site.yml to enable the unit")
+                findings.add_problem("unit_disabled", host.name, message, "run ansible-playbook site.yml to enable the unit")
 
 
 def check_verification(view: ClusterView, findings: Findings) -> None:
@@ -45,7 +43,7 @@ def check_verification(view: ClusterView, findings: Findings) -> None:
     for host in view.hosts:
         if problems := (host.probe or {}).get("verification"):
             fix = f"{' '.join(problems)}\n    Then verify the host again: ansible-playbook site.yml --tags verify_run"
-            findings.problem("verification_failed", host.name, f"the last verification of {host.name} failed", fix)
+            findings.add_problem("verification_failed", host.name, f"the last verification of {host.name} failed", fix)
 
 
 def check_records(view: ClusterView, findings: Findings) -> None:
@@ -58,7 +56,7 @@ def check_records(view: ClusterView, findings: Findings) -> None:
         findings.warnings.append(f"{', '.join(missed)} missed a change. Run ansible-playbook site.yml")
     if stale:
         findings.warnings.append(
-            f"the deployment record of {abbreviate(stale)} is stale, because an older checkout or an incomplete run has changed the "
+            f"the deployment record of {abbreviate_list(stale)} is stale, because an older checkout or an incomplete run has changed the "
             "installation. Run ansible-playbook site.yml with the release that the cluster should have"
         )
 
@@ -74,7 +72,7 @@ def check_versions(view: ClusterView, findings: Findings) -> None:
             if probe.get(runtime):
                 versions.setdefault(probe[runtime], []).append(name)
         if len(versions) > 1:
-            listing = "; ".join(f"{version} on {abbreviate(names)}" for version, names in sorted(versions.items()))
+            listing = "; ".join(f"{version} on {abbreviate_list(names)}" for version, names in sorted(versions.items()))
             findings.warnings.append(
                 f"the hosts have different {runtime.capitalize()} versions ({listing}). {effect} "
                 f"Set {runtime}_version, or finish the operating system upgrade"
@@ -89,10 +87,10 @@ def check_extra_pythons(view: ClusterView, findings: Findings) -> None:
             hosts.setdefault((version, full_version), []).append(name)
     for (version, full_version), names in sorted(hosts.items()):
         if full_version:
-            findings.notes.append(f"Python {full_version} of python_extra_versions is installed on {abbreviate(names)}")
+            findings.notes.append(f"Python {full_version} of python_extra_versions is installed on {abbreviate_list(names)}")
         else:
             findings.warnings.append(
-                f"Python {version} of python_extra_versions is missing or does not run on {abbreviate(names)}. "
+                f"Python {version} of python_extra_versions is missing or does not run on {abbreviate_list(names)}. "
                 "Run ansible-playbook site.yml"
             )
 
@@ -101,7 +99,7 @@ def check_replaced_java(view: ClusterView, findings: Findings) -> None:
     """Warn about each service that started before its Java was updated."""
     for unit, names in _hosts_by_unit(view.probes, "replaced_java").items():
         sentences = (
-            f"{unit} on {abbreviate(names)} still runs a Java that has been replaced.",
+            f"{unit} on {abbreviate_list(names)} still runs a Java that has been replaced.",
             restart_effect(unit),
             "To restart the service, run ansible-playbook site.yml",
         )
@@ -113,7 +111,7 @@ def check_class_archives(view: ClusterView, findings: Findings) -> None:
     stale = [name for name, probe in view.probes.items() if probe.get("stale_archive")]
     if stale:
         findings.warnings.append(
-            f"jobs start more slowly on {abbreviate(stale)}, because Java or Spark's jars have changed since the class data archive "
+            f"jobs start more slowly on {abbreviate_list(stale)}, because Java or Spark's jars have changed since the class data archive "
             "was built. Run ansible-playbook site.yml"
         )
 
@@ -122,7 +120,7 @@ def check_pending_restarts(view: ClusterView, findings: Findings) -> None:
     """Warn about the services that started before their configuration changed."""
     outdated = _hosts_by_unit(view.probes, "outdated")
     if outdated:
-        listing = "; ".join(f"{unit} on {abbreviate(names)}" for unit, names in outdated.items())
+        listing = "; ".join(f"{unit} on {abbreviate_list(names)}" for unit, names in outdated.items())
         findings.warnings.append(f"restarts are pending, because the configuration has changed: {listing}. Run ansible-playbook site.yml")
 
 

@@ -1,4 +1,4 @@
-"""Health rules for the hosts' reachability and disks."""
+"""Health rules for the hosts' reachability, network and disks."""
 
 from __future__ import annotations
 
@@ -6,11 +6,10 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import health
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
-    abbreviate,
-)
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import health, network_rules
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import abbreviate_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import build_network_facts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import forget_host_key
 
 #: The output of a module that ran without a Python, or with a Python that is too old.
@@ -43,7 +42,12 @@ def check_reachable(view: ClusterView, findings: Findings) -> None:
             reason = f": {host.error[:200]}" if host.error else ""
             message = f"{host.name} is unreachable{reason}"
             fix = f"check that the host is up: ansible {host.name} -m ansible.builtin.ping"
-        findings.problem("host_lost", host.name, message, fix)
+        findings.add_problem("host_lost", host.name, message, fix)
+
+
+def check_network(view: ClusterView, findings: Findings) -> None:
+    """Record the findings of the network rules, which `sparkd check` also applies."""
+    network_rules.check_network(build_network_facts(view), findings)
 
 
 def check_disks(view: ClusterView, findings: Findings) -> None:
@@ -52,4 +56,4 @@ def check_disks(view: ClusterView, findings: Findings) -> None:
         findings.warnings += map(str, health.low_disks(name, probe.get("disks", ())))
     disks = [f"{point} on {name}" for name, probe in view.probes.items() for point in probe.get("missing_disks", ())]
     if disks:
-        findings.warnings.append(f"these disks are not mounted: {abbreviate(disks)}. Mount them, and run ansible-playbook site.yml")
+        findings.warnings.append(f"these disks are not mounted: {abbreviate_list(disks)}. Mount them, and run ansible-playbook site.yml")

@@ -2,22 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import TITLES
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import health
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import abbreviate_list
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
-    abbreviate,
-)
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings, Host, Problem
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings, Host
 
 
 def check_security(view: ClusterView, findings: Findings) -> None:
     """Record expiring certificates and unprotected services, or the hosts that are still secure although the inventory is not."""
     if view.cluster.secure:
-        for problem in security.problems(view.probes, view.now_s):
-            findings.problem(*problem)
+        findings.problems += security.problems(view.probes, view.now_s)
         findings.warnings += security.expiry_warnings(view.probes, view.now_s)
         findings.warnings += security.rotation_warnings(
             view.probes, view.cluster.recovery_mode == "ZOOKEEPER" and not view.cluster.zookeeper_tls
@@ -29,7 +23,7 @@ def check_security(view: ClusterView, findings: Findings) -> None:
             )
     elif secured := [name for name, probe in view.probes.items() if probe.get("certificates")]:
         findings.warnings.append(
-            f"cluster_secure is false, but there are certificates on {abbreviate(secured)}, so services that require TLS may appear "
+            f"cluster_secure is false, but there are certificates on {abbreviate_list(secured)}, so services that require TLS may appear "
             "to be down. Set cluster_secure: true, or run site.yml to turn security off"
         )
 
@@ -39,33 +33,14 @@ def check_outdated_secrets(view: ClusterView, findings: Findings) -> None:
     if view.cluster.daemons != "sparkd":
         return
     for name, title in TITLES.items():
-        versions = {host.name: host.part("secret_versions")[name] for host in view.hosts if name in host.part("secret_versions")}
-        newest = max(versions.values(), default=0)
-        outdated = [host for host, version in versions.items() if version < newest]
+        outdated = view.hosts_with_outdated_secret(name)
         if outdated:
-            findings.warnings.append(f"{abbreviate(outdated)} missed a change of {title}. Run ansible-playbook site.yml")
-        if name == "rest":
-            findings.problems = [_explain_rejected_probe(one) if one.host in outdated else one for one in findings.problems]
-        if name == "cluster":
-            findings.problems = [_explain_withdrawn_master(one) if one.host in outdated else one for one in findings.problems]
+            findings.warnings.append(f"{abbreviate_list(outdated)} missed a change of {title}. Run ansible-playbook site.yml")
     if rotating := [name for name, probe in view.probes.items() if probe.get("rotation_unfinished")]:
         findings.warnings.append(
-            f"a rotation of the cluster secret is unfinished on {abbreviate(rotating)}, so the old secret may still be valid. "
+            f"a rotation of the cluster secret is unfinished on {abbreviate_list(rotating)}, so the old secret may still be valid. "
             "Run ansible-playbook site.yml"
         )
-
-
-def _explain_withdrawn_master(problem: Problem) -> Problem:
-    """Name the cause if a master with an outdated cluster secret is outside the election."""
-    return health.retired_secret(problem.host) if problem.code == "standby_not_ready" else problem
-
-
-def _explain_rejected_probe(problem: Problem) -> Problem:
-    """Name the cause if a master has rejected its own host's token, which a retired key has signed."""
-    if problem.code != "master_down" or "HTTP 403" not in problem.message:
-        return problem
-    message = f"the master on {problem.host} missed a change of the signing key, and rejects all tokens"
-    return replace(problem, message=message, fix="run ansible-playbook site.yml")
 
 
 def check_authorities(view: ClusterView, findings: Findings) -> None:
@@ -76,25 +51,29 @@ def check_authorities(view: ClusterView, findings: Findings) -> None:
             if kind in host.part("authorities"):
                 by_digest.setdefault(host.part("authorities")[kind], []).append(host.name)
         if len(by_digest) > 1:
-            groups = " and ".join(f"({abbreviate(names)})" for names in by_digest.values())
+            groups = " and ".join(f"({abbreviate_list(names)})" for names in by_digest.values())
             findings.warnings.append(f"the {kind} CA differs between {groups}. Run ansible-playbook site.yml")
 
 
 def check_missing_variable(view: ClusterView, findings: Findings) -> None:
-    """Record the first security variable that the run lacks. Probes with the wrong credentials fail, so their findings are removed."""
+    """Record the first security variable that the run lacks."""
     if is_open_by_omission(view):
-        findings.keep_only_lost_hosts()
         message = "cluster_secure is not set, but the deployed cluster is open"
-        findings.problems.insert(0, Problem("variable_missing", "", message, security.open_cluster_fix(view.cluster.daemons)))
-        return
-    for host in view.hosts:
-        name = security.forgotten(_protections(host), host.unset, view.cluster.secure)
-        if name:
-            if not view.cluster.secure:
-                findings.keep_only_lost_hosts()
-            message = f"{name} is not set, but the cluster was deployed with {name}: true"
-            findings.problems.insert(0, Problem("variable_missing", "", message, security.forgotten_fix(name)))
-            return
+        findings.add_problem("variable_missing", "", message, security.open_cluster_fix(view.cluster.daemons))
+    elif name := _find_missing_variable(view):
+        message = f"{name} is not set, but the cluster was deployed with {name}: true"
+        findings.add_problem("variable_missing", "", message, security.forgotten_fix(name))
+
+
+def _find_missing_variable(view: ClusterView) -> str:
+    """Return the first variable whose default would turn off a deployed protection, or an empty string."""
+    names = (security.forgotten(_protections(host), host.unset, view.cluster.secure) for host in view.hosts)
+    return next(filter(None, names), "")
+
+
+def has_wrong_credentials(view: ClusterView) -> bool:
+    """Return whether the probes used the wrong credentials, because the run lacks a security variable."""
+    return is_open_by_omission(view) or (not view.cluster.secure and bool(_find_missing_variable(view)))
 
 
 def _protections(host: Host) -> list[str]:
@@ -108,9 +87,13 @@ def is_open_by_omission(view: ClusterView) -> bool:
     return any("cluster_secure" in host.unset and any(map(host.is_installed, security.SPARK_UNITS)) for host in view.hosts)
 
 
+def is_switch_unfinished(view: ClusterView) -> bool:
+    """Return whether a change of the security settings is running or was interrupted."""
+    return any(probe.get("switching") for probe in view.probes.values())
+
+
 def check_unfinished_switch(view: ClusterView, findings: Findings) -> None:
-    """Record an interrupted change of the security settings, and remove the findings that it causes."""
-    if any(probe.get("switching") for probe in view.probes.values()):
-        findings.keep_only_lost_hosts()
+    """Record an unfinished change of the security settings."""
+    if is_switch_unfinished(view):
         fix = "unless site.yml is still running, run it again: ansible-playbook site.yml. Repeat the -e options of the interrupted run"
-        findings.problems.insert(0, Problem("switch_unfinished", "", "a change of the security settings is unfinished", fix))
+        findings.add_problem("switch_unfinished", "", "a change of the security settings is unfinished", fix)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import health
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import causes, health
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status import faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.ensemble import (
     Ensemble,
     external_ensemble,
@@ -15,8 +17,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.message
     log_command,
     start_advice,
 )
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import ZOOKEEPER
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ZOOKEEPER, ClusterView, Findings
 
 
 def check_managed_ensemble(view: ClusterView, findings: Findings) -> None:
@@ -27,10 +28,13 @@ def check_managed_ensemble(view: ClusterView, findings: Findings) -> None:
         response = host.part("zookeeper")
         if host.probe is not None and not response.get("serving"):
             unit = host.describe_unit("zookeeper.service")
-            findings.problems.append(health.zookeeper_down(host.name, f"({unit}): {_reason(response)}", start_advice(host, "zookeeper")))
+            problem = health.zookeeper_down(host.name, f"({unit}): {_reason(response)}", start_advice(host, "zookeeper"))
+            # Another server's failure does not explain a server that refuses connections.
+            other_faults = faults.quorum_faults(view) if response.get("looking") else {causes.ZOOKEEPER_BLOCKED}
+            findings.problems.append(problem.as_symptom_of(faults.service_faults(host, catalogue.ZOOKEEPER, *other_faults)))
     ensemble = managed_ensemble(view)
     if ensemble:
-        _check_quorum(ensemble, findings, _quorum_fix(view))
+        _check_quorum(ensemble, findings, _quorum_fix(view), faults.ensemble_faults(view))
 
 
 def _quorum_fix(view: ClusterView) -> str:
@@ -56,34 +60,36 @@ def check_external_ensemble(view: ClusterView, findings: Findings) -> None:
     for endpoint, response in ensemble.responses.items():
         if not response["serving"]:
             message = f"the external ZooKeeper server {endpoint} is not serving requests: {_reason(response)}"
-            findings.problem("zookeeper_down", "", message, fix)
-    _check_quorum(ensemble, findings, fix)
+            findings.add_problem("zookeeper_down", "", message, fix)
+    _check_quorum(ensemble, findings, fix, explained_by=())
 
 
-def _check_quorum(ensemble: Ensemble, findings: Findings, no_quorum_fix: str) -> None:
+def _check_quorum(ensemble: Ensemble, findings: Findings, no_quorum_fix: str, explained_by: Collection[str]) -> None:
     """Record a lost quorum, several leaders, or followers that are not in sync."""
     leaders = ensemble.leaders
     synced = ensemble.synced_followers
     if not ensemble.has_quorum:
-        findings.problem(
+        findings.add_problem(
             "zookeeper_no_quorum",
             "",
             f"the ensemble has no quorum: {ensemble.serving} of {ensemble.size} servers are serving, and {ensemble.majority} are required",
             no_quorum_fix,
+            explained_by,
         )
     elif len(leaders) > 1:
-        findings.problem(
+        findings.add_problem(
             "zookeeper_split",
             "",
             f"{len(leaders)} ZooKeeper servers claim to be the leader: {', '.join(leaders)}",
             "compare the server.N lines in /etc/zookeeper/zoo.cfg on these hosts; ansible-playbook site.yml makes them identical",
         )
     elif synced is not None and ensemble.serving == ensemble.size and synced < ensemble.size - 1:
-        findings.problem(
+        findings.add_problem(
             "zookeeper_unsynced",
             leaders[0],
             f"{synced} of {ensemble.size - 1} followers are in sync with the ensemble's leader {leaders[0]}",
             "wait until the other followers have caught up, then check the status again",
+            explained_by,
         )
 
 

@@ -12,7 +12,6 @@ import pytest
 from http_fakes import FakeMaster
 from prometheus_client import generate_latest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status import last_backup
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, judge
 from sparkd.config.loader import load_master
 from sparkd.coordination import backup_directory
@@ -38,7 +37,7 @@ async def test_the_probe_reads_the_recorded_time_from_the_metrics(tmp_path: Path
     collector = MasterCollector(master, Counter(), Mock(old_key_requests=0))
     await collector.refresh()
     await collector._last_backup._task  # On a busy machine, refresh may return before the read has ended.
-    assert last_backup.parse(generate_latest(collector).decode()) == expected
+    assert health_metrics.parse(generate_latest(collector).decode())["last_backup"] == expected
 
 
 @pytest.mark.parametrize(("ages", "limit", "warnings"), [([], 2, 0), ([1], 2, 0), ([3], 2, 1), ([3, 1], 2, 0), ([3, 4], 2, 1), ([3], 0, 0)])

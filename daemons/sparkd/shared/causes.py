@@ -1,0 +1,81 @@
+"""Put causes before symptoms, for `sparkd check` and status.yml. No I/O.
+
+A cause lists the faults that it shows in `Problem.faults`, and a symptom lists the faults that would explain it in `Problem.explained_by`.
+No rule reads another rule's findings, so the order of the rules does not matter.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+from .health import Problem
+
+#: A master cannot reach a ZooKeeper server, or two servers cannot reach each other.
+ZOOKEEPER_BLOCKED = "zookeeper blocked"
+#: These problems are listed first, because they can make running services appear to be down.
+FIRST_CODES = ("switch_unfinished", "variable_missing", "certificate_expired", "name_resolution", "loopback_listener", "port_blocked")
+#: These problems follow the causes, and precede all other problems.
+OUTAGE_CODES = (
+    "host_lost",
+    "master_down",
+    "master_recovering",
+    "no_leader",
+    "two_leaders",
+    "standby_not_ready",
+    "zookeeper_down",
+    "zookeeper_no_quorum",
+    "worker_down",
+    "worker_missing",
+)
+
+
+def own_name_fault(host: str) -> str:
+    """Return the fault of a host whose services cannot bind to the host's name, and cannot be queried by that name."""
+    return f"own name of {host}"
+
+
+def lookup_fault(host: str) -> str:
+    """Return the fault of a host that resolves a name wrongly or not at all."""
+    return f"lookups on {host}"
+
+
+def connection_fault(host: str) -> str:
+    """Return the fault of a host that cannot open a connection that a failover needs."""
+    return f"connections from {host}"
+
+
+def restart_fault(host: str, unit: str) -> str:
+    """Return the fault of a service that fails at every start."""
+    return f"restarts of {unit} on {host}"
+
+
+def put_causes_first(problems: Iterable[Problem]) -> list[Problem]:
+    """Return the problems in the order of the report, without duplicates and without the symptoms that a cause explains."""
+    ordered = sorted(set(problems), key=_report_position)
+    faults = {fault for problem in ordered for fault in problem.faults}
+    reported = [problem for problem in ordered if problem.explained_by.isdisjoint(faults)]
+    for symptom in ordered:
+        if symptom.consequence:
+            _append_consequence(symptom, reported)
+    return reported
+
+
+def _append_consequence(symptom: Problem, reported: list[Problem]) -> None:
+    """Append a symptom's consequence to the message of the first problem that explains the symptom."""
+    for index, cause in enumerate(reported):
+        if cause.faults & symptom.explained_by:
+            reported[index] = replace(cause, message=f"{cause.message}; {symptom.consequence}")
+            return
+
+
+def _report_position(problem: Problem) -> tuple[int, int, str, str, str, str]:
+    if problem.code in FIRST_CODES:
+        rank = (0, FIRST_CODES.index(problem.code))
+    elif problem.faults:
+        rank = (1, 0)
+    elif problem.code in OUTAGE_CODES:
+        rank = (2, OUTAGE_CODES.index(problem.code))
+    else:
+        rank = (3, 0)
+    return (*rank, problem.code, problem.host, problem.message, problem.fix)

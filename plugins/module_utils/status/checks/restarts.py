@@ -1,0 +1,50 @@
+"""The health rule for services that fail at every start."""
+
+from __future__ import annotations
+
+import re
+
+from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
+from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import as_variables
+from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import causes
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import log_command
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import (
+    ClusterView,
+    Findings,
+    Host,
+    Problem,
+)
+
+#: The first matching pattern selects the fix for a unit's error. ZooKeeper also cannot load intact data if it has no access or space.
+_PROCEDURES = (
+    (r"Permission denied|AccessDenied|Read-only file system", "correct the owner and the mode of that path, or its mount"),
+    (r"No space left", "free disk space on that host"),
+    (r"Unable to load database", 'follow "One ZooKeeper server has damaged data" in docs/reference/recovery.md'),
+    (r"state\.json is damaged", 'follow "A worker\'s state file is damaged" in docs/reference/recovery.md'),
+    (r"(?i)cannot assign requested address|an address of this host", 'follow "After an unplanned change" in docs/hosts.md'),
+)
+
+
+def check_restarts(view: ClusterView, findings: Findings) -> None:
+    """Record the services that fail at every start, with their errors."""
+    for service in catalogue.SERVICES.values():
+        for host in view.members(service.group):
+            unit = host.units.get(service.unit, {})
+            if not unit.get("restarting") or _responds(host, service):
+                continue
+            error = as_variables(unit.get("error", ""))
+            message = f"the {service.title} on {host.name} keeps restarting ({unit['restarts']} restarts){': ' if error else ''}{error}"
+            log = f"check the log: {log_command(host, service.unit.removesuffix('.service'))}"
+            procedure = next((fix for pattern, fix in _PROCEDURES if re.search(pattern, error)), "fix the cause, and the service starts")
+            fault = causes.restart_fault(host.name, service.unit)
+            problem = Problem(f"{service.name}_down", host.name, message, f"{procedure}; {log}", faults=frozenset([fault]))
+            findings.problems.append(problem.as_symptom_of([causes.own_name_fault(host.name)]))
+
+
+def _responds(host: Host, service: catalogue.Service) -> bool:
+    """Return whether a service has started. A ZooKeeper server without a quorum has started, although it does not serve."""
+    if service is catalogue.ZOOKEEPER:
+        return bool(host.part("zookeeper").get("serving") or host.part("zookeeper").get("looking"))
+    if service.name in ("master", "worker", "connect"):
+        return bool(host.part(service.name)) and not host.part(service.name)["error"]
+    return str(host.part("ports").get(service.name)) in host.part("network").get("listeners", {})
