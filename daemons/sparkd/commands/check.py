@@ -10,7 +10,7 @@ from pathlib import Path
 
 from ..check import heartbeat, rules
 from ..check.queries import MasterReport, query_cluster
-from ..check.schedules import schedule_notes, schedule_problems
+from ..check.schedule_problems import schedule_notes, schedule_problems
 from ..client.rest import Client
 from ..config.named_urls import read_named_urls
 from ..core.schedule_records import name_problem
