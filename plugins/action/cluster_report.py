@@ -16,9 +16,15 @@ from ansible.utils.color import stringc
 from ansible_collections.spark_ha.standalone.plugins.module_utils.option_values import as_bool
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import reachability
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.model import KNOWN_GROUPS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import NO_PYTHON, Cluster, Host, judge, lacks_python
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import (
+    NO_PYTHON,
+    Cluster,
+    Host,
+    evaluate_health,
+    lacks_python,
+)
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security import PROTECTIONS
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render_report
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.ssh_files import in_one_line
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils import status_connections
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.commands import runnable
@@ -42,7 +48,7 @@ class ActionModule(DocumentedAction):
         at_default = [name for name in PROTECTIONS if enabled[name] == defaults[name]]
         hosts, skipped = _hosts(variables, KNOWN_GROUPS[1:] if cluster.external else KNOWN_GROUPS, at_default)
         network_test = status_connections.evaluate(variables, args["failed_links"])
-        report = runnable(judge(cluster, hosts, time.time(), network_test.connections, network_test.firewall_fix))
+        report = runnable(evaluate_health(cluster, hosts, time.time(), network_test.connections, network_test.firewall_fix))
         report["skipped_workers"] = skipped
         # `skipped` lists the workers that were unreachable at the start of this playbook run. They cannot rejoin the run, and Ansible
         # already exits with an error for them. If only these workers have problems, this task neither waits nor fails.
@@ -79,7 +85,7 @@ class ActionModule(DocumentedAction):
             else:
                 self._display.display(document)
         elif how == "table":
-            text, _newline, verdict = runnable(render(report)).rpartition("\n")
+            text, _newline, verdict = runnable(render_report(report)).rpartition("\n")
             lines = [text, stringc(verdict, constants.COLOR_OK if report["healthy"] else constants.COLOR_ERROR)]
             if report["skipped_workers"]:
                 lines.append(stringc(reachability.summary(report["skipped_workers"]), constants.COLOR_ERROR))

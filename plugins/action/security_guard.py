@@ -30,7 +30,7 @@ class ActionModule(DocumentedAction):
         if self._is_set(variables) or not self._is_open():
             return {}
         daemons = self._templar.template(variables.get("spark_daemons", "sparkd"))
-        problem = Problem((), "cluster_secure", "not set", security.OPEN_CLUSTER, f"{security.open_cluster_fix(daemons)}.")
+        problem = Problem((), "cluster_secure", "not set", security.OPEN_CLUSTER, f"{security.suggest_open_cluster_fix(daemons)}.")
         return {"failed": True, "msg": runnable(report([problem], [], "on the hosts"))}
 
     def _is_set(self, variables: dict[str, Any]) -> bool:

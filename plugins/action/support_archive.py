@@ -20,7 +20,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.secret_keys import secrets_in
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd import __version__
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import NO_PYTHON, lacks_python
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render_report
 from ansible_collections.spark_ha.standalone.plugins.module_utils.support.masking import Masker
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.origins import Sources, leaves
@@ -52,7 +52,7 @@ class ActionModule(DocumentedAction):
             texts["missing-hosts.txt"] = "\n".join([*missing, ""])
         report = variables.get("__status_report", {}).get("report")
         if report:
-            texts["status.txt"] = render(report) + "\n"
+            texts["status.txt"] = render_report(report) + "\n"
         masker = Masker(secrets)
         files = {name: masker.text(text) for name, text in texts.items()}
         if report:

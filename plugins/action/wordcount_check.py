@@ -8,7 +8,7 @@ from typing import Any
 from ansible import constants
 from ansible.errors import AnsibleActionFail
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text_table import table
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text_table import format_table
 from ansible_collections.spark_ha.standalone.plugins.module_utils.wordcount import judge, top
 from ansible_collections.spark_ha.standalone.plugins.plugin_utils.documented_action import DocumentedAction
 
@@ -34,7 +34,7 @@ class ActionModule(DocumentedAction):
         show = self._display.display
         counts = result.get("counts") or {}
         rows = [(word, str(count)) for word, count in top(counts, args["top"])]
-        show("\n".join(table(("WORD", "COUNT"), rows, frozenset({1}))))
+        show("\n".join(format_table(("WORD", "COUNT"), rows, frozenset({1}))))
         show(
             f"\n{sum(counts.values())} words, {len(counts)} distinct, {result.get('lines')} lines,"
             f" in {result.get('seconds')} s with Spark {result.get('spark')} as {result.get('application')} at {result.get('master')}"

@@ -7,7 +7,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.filter.endpoints import endpoint, is_unresolved
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import MASTER, WORKER, ZOOKEEPER
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import peer_groups
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_facts import select_groups_to_resolve
 
 #: Maps each group to the variable with its service's port. The status probe connects to this port to test a peer's resolved address.
 PORT_VARIABLES = {MASTER: "spark_master_webui_port", WORKER: "spark_worker_webui_port", ZOOKEEPER: "zookeeper_client_port"}
@@ -15,7 +15,7 @@ PORT_VARIABLES = {MASTER: "spark_master_webui_port", WORKER: "spark_worker_webui
 
 def status_peers(group_names: Sequence[str], groups: Mapping[str, Sequence[str]], hostvars: Mapping[str, Any], ensemble: bool) -> str:
     """Return name:port of each peer, separated by commas. Peers whose address depends on missing facts are omitted."""
-    wanted = [group for group in peer_groups(group_names) if ensemble or group != ZOOKEEPER]
+    wanted = [group for group in select_groups_to_resolve(group_names) if ensemble or group != ZOOKEEPER]
     ports = {host: PORT_VARIABLES[group] for group in wanted for host in groups.get(group, ())}
     peers = ((host, hostvars[host]) for host in ports)
     return ",".join(endpoint(host, variables, ports[host]) for host, variables in peers if not is_unresolved(variables))

@@ -364,9 +364,9 @@ def start_queries(pool: ThreadPoolExecutor, params: dict[str, Any]) -> dict[str,
     timeout_s = params["timeout_s"]
     scheme = "https" if params["secure"] else "http"
     queries: dict[str, Future[Any]] = {
-        "network": pool.submit(network_probe.probe, address, [peer for peer in params["peers"] if peer], timeout_s),
+        "network": pool.submit(network_probe.probe_names_and_listeners, address, [peer for peer in params["peers"] if peer], timeout_s),
         "units": pool.submit(ask_units, params["units"], timeout_s),
-        "exposed": pool.submit(security_probe.exposed, address, params["protected_ports"], timeout_s),
+        "exposed": pool.submit(security_probe.find_unprotected_services, address, params["protected_ports"], timeout_s),
     }
     if params["master_port"]:
         queries["master"] = pool.submit(ask_master, address, params["master_port"], timeout_s, scheme, params["latchkeeper"])
@@ -426,19 +426,19 @@ def probe_host(params: dict[str, Any], external: list[tuple[str, int]]) -> dict[
         "last_backup": master_health["last_backup"],
         "daily_backup": master_health["daily_backup"],
         "disks": master_health["disks"] + worker_health["disks"] + measure_disks(params["zookeeper_dirs"]),
-        "suspensions": 0 if metrics is None else suspensions.parse(metrics),
+        "suspensions": 0 if metrics is None else suspensions.parse_suspension_count(metrics),
         "worker": responses.get("worker"),
         "zookeeper": responses.get("zookeeper"),
         "connect": responses.get("connect"),
         "external": [query.result() for query in external_queries],
-        "certificates": security_probe.certificates(),
+        "certificates": security_probe.read_certificate_expiries(),
         "exposed": responses["exposed"],
         "switching": os.path.lexists(security_probe.SWITCH_MARKER),
-        "secret_versions": security_probe.secret_versions(params["state_dir"]) if params["state_dir"] else {},
-        "rotation_unfinished": bool(params["state_dir"]) and security_probe.rotation_unfinished(params["state_dir"]),
-        "authorities": security_probe.authorities(),
-        "unrotated": security_probe.unrotated(time.time()),
-        "shared_secrets": security_probe.unrotated(time.time(), security_probe.SHARED_SECRETS_FILE),
+        "secret_versions": security_probe.read_secret_versions(params["state_dir"]) if params["state_dir"] else {},
+        "rotation_unfinished": bool(params["state_dir"]) and security_probe.is_rotation_unfinished(params["state_dir"]),
+        "authorities": security_probe.hash_trusted_cas(),
+        "unrotated": security_probe.find_unrotated_secrets(time.time()),
+        "shared_secrets": security_probe.find_unrotated_secrets(time.time(), security_probe.SHARED_SECRETS_FILE),
         **find_pending_restarts(responses["units"]),
         "event_log": ask_event_log(params["event_log_mark"], params["spark_defaults"], timeout_s) if params["event_log_mark"] else None,
     }

@@ -13,7 +13,7 @@ from pathlib import Path
 from ansible.module_utils.basic import AnsibleModule
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils import atomic_files
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_probe import own_addresses
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.network_probe import read_own_addresses
 from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.user_files import acting_as, read
 from ansible_collections.spark_ha.standalone.plugins.module_utils.untrusted_files import credentials, text_or_empty
 
@@ -81,7 +81,7 @@ def source_addresses(if_inet6: Path = Path("/proc/net/if_inet6")) -> list[str]:
     """Return the addresses from which this host may connect. Temporary and link-local IPv6 addresses are omitted, because they change."""
     lines = map(str.split, if_inet6.read_text().splitlines() if if_inet6.exists() else ())
     ipv6 = [str(IPv6Address(int(address, 16))) for address, _, _, scope, flags, *_ in lines if scope == "00" and not int(flags, 16) & 1]
-    return ["127.0.0.1", "::1", *own_addresses(), *ipv6]
+    return ["127.0.0.1", "::1", *read_own_addresses(), *ipv6]
 
 
 def create_key(account: pwd.struct_passwd, key: Path, kind: str, comment: str) -> None:

@@ -28,7 +28,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zooke
     list_logs,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.zookeeper_rules import MAX_ID, MIN_ID, parse_servers, stored_id
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security_probe import certificates
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security_probe import read_certificate_expiries
 
 DOCUMENTATION = r"""
 module: zookeeper_state
@@ -270,7 +270,7 @@ def inspect_logs(current: Path, desired: Path, unfinished: list[Path], running: 
 
 def missed_renewal(unit: str, line: str) -> bool:
     """Return whether the running server of a zoo.cfg entry presents an expired certificate, although the files have been renewed."""
-    renewed = is_outdated(unit) and all(certificate["not_after"] > time.time() for certificate in certificates())
+    renewed = is_outdated(unit) and all(certificate["not_after"] > time.time() for certificate in read_certificate_expiries())
     return renewed and presents_expired_certificate(line)
 
 

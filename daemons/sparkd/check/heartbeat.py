@@ -33,17 +33,17 @@ def read_url(path: Path) -> str:
     return url
 
 
-def send_for_schedules(urls: Mapping[str, str]) -> list[Problem]:
+def send_schedule_heartbeats(urls: Mapping[str, str]) -> list[Problem]:
     """Request the URLs of schedules concurrently, so that a hung monitor delays no other heartbeat. Return the failures."""
     with ThreadPoolExecutor(CONCURRENT_REQUESTS) as threads:
-        results = threads.map(lambda name: send(urls[name], f"the URL of the schedule {name}"), urls)
+        results = threads.map(lambda name: send_heartbeat(urls[name], f"the URL of the schedule {name}"), urls)
         return [problem for problems in results for problem in problems]
 
 
-def send(url: str, source: str = "the URL in the file of --heartbeat-url-file") -> list[Problem]:
+def send_heartbeat(url: str, source: str = "the URL in the file of --heartbeat-url-file") -> list[Problem]:
     """Send a GET request within TIMEOUT_S. Return a problem if it fails or is not counted. `source` names the URL in that problem."""
     try:
-        body = in_background(lambda: _request(url)).result(TIMEOUT_S)
+        body = in_background(lambda: _request_url(url)).result(TIMEOUT_S)
     except (OSError, ValueError, http.client.HTTPException) as error:
         fix = f"check {source}, and that this host can reach the URL"
         return [Problem("heartbeat_failed", "", f"the heartbeat request failed: {describe_error(error, TIMEOUT_S)}", fix)]
@@ -52,7 +52,7 @@ def send(url: str, source: str = "the URL in the file of --heartbeat-url-file") 
     return []
 
 
-def _request(url: str) -> bytes:
+def _request_url(url: str) -> bytes:
     """Return the start of the response's body."""
     with urllib.request.urlopen(build_request(url), timeout=TIMEOUT_S, context=client_context(None)) as response:  # noqa: S310 HTTP only
         return bytes(response.read(BODY_BYTES)).strip()

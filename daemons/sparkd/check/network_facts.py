@@ -24,14 +24,14 @@ def build_network_facts(masters: Sequence[MasterReport]) -> NetworkFacts:
                         destination=connection.host,
                         ports=str(connection.port),
                         error=connection.error,
-                        is_listening=_is_listening(connection, masters),
+                        is_listening=_is_service_listening(connection, masters),
                         is_zookeeper=connection.service != "master",
                     )
                 )
     return NetworkFacts([HostFacts(host, name=host, lookups=lookups[host]) for host in sorted(lookups)], failed)
 
 
-def zookeeper_errors(host: str, masters: Sequence[MasterReport]) -> set[str]:
+def find_client_port_errors(host: str, masters: Sequence[MasterReport]) -> set[str]:
     """Return the masters' results for the client port of a ZooKeeper server. An empty string shows that the server is running."""
     errors: set[str] = set()
     for master in masters:
@@ -47,15 +47,17 @@ def _find_running_hosts(masters: Sequence[MasterReport]) -> set[str]:
     return hosts
 
 
-def _is_listening(connection: Connection, masters: Sequence[MasterReport]) -> bool:
+def _is_service_listening(connection: Connection, masters: Sequence[MasterReport]) -> bool:
     """Return whether the reports show that a connection's service is running."""
     if connection.service == "master":
-        return any(f"{master.host}:{connection.port}" in _endpoints(master) for master in masters if master.host == connection.host)
+        return any(
+            f"{master.host}:{connection.port}" in _list_master_endpoints(master) for master in masters if master.host == connection.host
+        )
     # The result of `srvr` can be some seconds old, so a current probe must also show that the server is running.
-    return _is_serving(connection, masters) and "" in zookeeper_errors(connection.host, masters)
+    return _is_zookeeper_serving(connection, masters) and "" in find_client_port_errors(connection.host, masters)
 
 
-def _is_serving(connection: Connection, masters: Sequence[MasterReport]) -> bool:
+def _is_zookeeper_serving(connection: Connection, masters: Sequence[MasterReport]) -> bool:
     """Return whether a ZooKeeper server has finished its start, in which it opens its client port before its election port."""
     for master in masters:
         serving = master.metrics["zookeeper_serving"] if master.metrics else {}
@@ -66,7 +68,7 @@ def _is_serving(connection: Connection, masters: Sequence[MasterReport]) -> bool
     return False
 
 
-def _endpoints(master: MasterReport) -> set[str]:
+def _list_master_endpoints(master: MasterReport) -> set[str]:
     """Return the host:port of a master's RPC and REST servers."""
     rest_port = master.peers.get(master.url, master.address)[1]
     return {master.url.removeprefix("spark://"), f"{master.host}:{rest_port}"}

@@ -10,28 +10,28 @@ from ..shared.health import Problem
 Row = Mapping[str, Any]
 
 
-def cluster_problems(schedules: Sequence[Row], unreadable: Sequence[str]) -> Iterator[Problem]:
+def find_cluster_check_problems(schedules: Sequence[Row], unreadable: Sequence[str]) -> Iterator[Problem]:
     """Yield the problems that fail plain `sparkd check`. `unreadable` names the schedules whose records the leader cannot read."""
     for schedule in schedules:
-        yield from (_parse(problem) for problem in schedule["problems"] if problem["fails_cluster_check"])
+        yield from (_parse_problem(problem) for problem in schedule["problems"] if problem["fails_cluster_check"])
     for name in unreadable:
         fix = "submit the schedule again"
         yield Problem("schedule_unreadable", "", f"the leader cannot read the schedule {name}, which therefore starts no runs", fix)
 
 
-def schedule_problems(name: str, schedules: Sequence[Row]) -> list[Problem]:
+def find_problems_of_schedule(name: str, schedules: Sequence[Row]) -> list[Problem]:
     """Return all problems of one schedule."""
     for schedule in schedules:
         if schedule["name"] == name:
-            return [_parse(problem) for problem in schedule["problems"]]
+            return [_parse_problem(problem) for problem in schedule["problems"]]
     fix = "create it with `sparkd submit --schedule`, or add its owner to your `manages` in spark_web_users"
     return [Problem("schedule_absent", "", f"the schedule {name} does not exist, or belongs to another user", fix)]
 
 
-def schedule_notes(name: str, schedules: Sequence[Row]) -> list[str]:
+def find_notes_of_schedule(name: str, schedules: Sequence[Row]) -> list[str]:
     """Return the sentences about one schedule's failures that do not fail the check. A leader of 0.7.0 reports none."""
     return next((list(schedule.get("notes", ())) for schedule in schedules if schedule["name"] == name), [])
 
 
-def _parse(problem: Row) -> Problem:
+def _parse_problem(problem: Row) -> Problem:
     return Problem(problem["code"], "", problem["message"], problem["fix"])

@@ -16,7 +16,7 @@ REPAIR_OR_REMOVE = (
 )
 
 
-def expected_hosts(masters: Sequence[MasterReport]) -> set[str] | None:
+def find_expected_worker_hosts(masters: Sequence[MasterReport]) -> set[str] | None:
     """Return the hosts in any master's conf/workers, so that a failover cannot change the result. Return None without such a file."""
     return hosts_in([master.expected_workers for master in masters if master.expected_workers is not None])
 
@@ -41,4 +41,4 @@ def _check_worker(worker: ListedWorker, leader_host: str) -> Iterator[Problem]:
         yield health.worker_excluded(worker.host, worker.exclusion, LOG_COMMAND)
     elif worker.error:
         fix = f"check that the leader can reach the worker's web UI, and check the log: {LOG_COMMAND}"
-        yield health.worker_down(worker.host, f"({worker.error})", fix).as_symptom_of([causes.lookup_fault(leader_host)])
+        yield health.worker_down(worker.host, f"({worker.error})", fix).as_symptom_of([causes.failed_lookup_fault(leader_host)])

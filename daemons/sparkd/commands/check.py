@@ -10,7 +10,7 @@ from pathlib import Path
 
 from ..check import heartbeat, rules
 from ..check.queries import MasterReport, query_cluster
-from ..check.schedule_problems import schedule_notes, schedule_problems
+from ..check.schedule_problems import find_notes_of_schedule, find_problems_of_schedule
 from ..client.rest import Client
 from ..config.named_urls import read_named_urls
 from ..core.schedule_records import name_problem
@@ -34,12 +34,12 @@ def run(argv: list[str]) -> int:
     masters: list[MasterReport] = []
     if args.schedule:
         schedules = client.schedules()
-        problems, notes = schedule_problems(args.schedule, schedules), schedule_notes(args.schedule, schedules)
+        problems, notes = find_problems_of_schedule(args.schedule, schedules), find_notes_of_schedule(args.schedule, schedules)
     else:
         problems, masters = _check(client, args.expiry_warning)
         notes = rules.find_notes(masters)
     if url and not problems:
-        problems = heartbeat.send(url)
+        problems = heartbeat.send_heartbeat(url)
     problems = list(dict.fromkeys([*problems, *_send_schedule_heartbeats(masters, schedule_urls)]))
     if args.json:
         print_json({"healthy": not problems, "problems": [problem.to_json() for problem in problems], "notes": notes})
@@ -75,7 +75,7 @@ def _parse(argv: list[str]) -> argparse.Namespace:
 def _send_schedule_heartbeats(masters: Sequence[MasterReport], urls: Mapping[str, str]) -> list[Problem]:
     """Request the URL of each schedule that has no problem. Return the other schedules' problems, and the failed requests."""
     problems = {name: rules.find_schedule_problems(masters, name) for name in urls}
-    failures = heartbeat.send_for_schedules({name: url for name, url in urls.items() if not problems[name]})
+    failures = heartbeat.send_schedule_heartbeats({name: url for name, url in urls.items() if not problems[name]})
     return [*itertools.chain.from_iterable(problems.values()), *failures]
 
 

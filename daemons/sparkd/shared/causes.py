@@ -30,38 +30,38 @@ OUTAGE_CODES = (
 )
 
 
-def own_name_fault(host: str) -> str:
+def wrong_own_name_fault(host: str) -> str:
     """Return the fault of a host whose services cannot bind to the host's name, and cannot be queried by that name."""
     return f"own name of {host}"
 
 
-def lookup_fault(host: str) -> str:
+def failed_lookup_fault(host: str) -> str:
     """Return the fault of a host that resolves a name wrongly or not at all."""
     return f"lookups on {host}"
 
 
-def connection_fault(host: str) -> str:
+def blocked_connection_fault(host: str) -> str:
     """Return the fault of a host that cannot open a connection that a failover needs."""
     return f"connections from {host}"
 
 
-def restart_fault(host: str, unit: str) -> str:
+def restart_loop_fault(host: str, unit: str) -> str:
     """Return the fault of a service that fails at every start."""
     return f"restarts of {unit} on {host}"
 
 
 def put_causes_first(problems: Iterable[Problem]) -> list[Problem]:
     """Return the problems in the order of the report, without duplicates and without the symptoms that a cause explains."""
-    ordered = sorted(set(problems), key=_report_position)
+    ordered = sorted(set(problems), key=_problem_sort_key)
     faults = {fault for problem in ordered for fault in problem.faults}
     reported = [problem for problem in ordered if problem.explained_by.isdisjoint(faults)]
     for symptom in ordered:
         if symptom.consequence:
-            _append_consequence(symptom, reported)
+            _append_consequence_to_cause(symptom, reported)
     return reported
 
 
-def _append_consequence(symptom: Problem, reported: list[Problem]) -> None:
+def _append_consequence_to_cause(symptom: Problem, reported: list[Problem]) -> None:
     """Append a symptom's consequence to the message of the first problem that explains the symptom."""
     for index, cause in enumerate(reported):
         if cause.faults & symptom.explained_by:
@@ -69,7 +69,7 @@ def _append_consequence(symptom: Problem, reported: list[Problem]) -> None:
             return
 
 
-def _report_position(problem: Problem) -> tuple[int, int, str, str, str, str]:
+def _problem_sort_key(problem: Problem) -> tuple[int, int, str, str, str, str]:
     if problem.code in FIRST_CODES:
         rank = (0, FIRST_CODES.index(problem.code))
     elif problem.faults:

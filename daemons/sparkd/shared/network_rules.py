@@ -106,9 +106,9 @@ def check_name_resolution(facts: NetworkFacts, findings: Findings) -> None:
         more = f" (and {len(reasons) - SHOWN_DETAILS} more names)" if len(reasons) > SHOWN_DETAILS else ""
         message = f"on {host.host}, {', and '.join(reasons[:SHOWN_DETAILS])}{more}"
         fix = f"{NAMES_FIX}. If the problem remains, correct the DNS, cluster_ip, or the lines in /etc/hosts outside spark-ha's block"
-        faults = {causes.lookup_fault(host.host)}
+        faults = {causes.failed_lookup_fault(host.host)}
         if host.host in wrong_names:
-            faults.add(causes.own_name_fault(host.host))
+            faults.add(causes.wrong_own_name_fault(host.host))
         findings.problems.append(Problem("name_resolution", host.host, message, fix, faults=frozenset(faults)))
 
 
@@ -207,7 +207,7 @@ def check_blocked_ports(facts: NetworkFacts, findings: Findings) -> None:
         destinations = {connection.destination for connection in needed}
         host = destinations.pop() if len(destinations) == 1 else ""
         message = f"{_summarize_connections(needed)}, and a failover needs them: {_describe_host_pairs(needed)}"
-        faults = {causes.connection_fault(connection.source) for connection in needed}
+        faults = {causes.blocked_connection_fault(connection.source) for connection in needed}
         if any(connection.is_zookeeper for connection in needed):
             faults.add(causes.ZOOKEEPER_BLOCKED)
         findings.problems.append(Problem("port_blocked", host, message, fix, faults=frozenset(faults)))

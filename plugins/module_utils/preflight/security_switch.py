@@ -94,7 +94,7 @@ def _open_by_omission(needs: NeedsByHost, facts: FactsByHost) -> Iterator[Proble
     hosts = tuple(host for host in _open_hosts(needs, facts) if "cluster_secure" in needs[host]["security"]["unset"])
     if hosts:
         runs_apache = any("apache" in facts[host]["daemons"].values() for host in hosts)
-        fix = security.open_cluster_fix("apache" if runs_apache else needs[hosts[0]]["security"]["daemons"])
+        fix = security.suggest_open_cluster_fix("apache" if runs_apache else needs[hosts[0]]["security"]["daemons"])
         yield Problem(hosts, "cluster_secure", "not set", security.OPEN_CLUSTER, f"{fix}.")
 
 
@@ -117,11 +117,13 @@ def _turned_off_by_omission(needs: NeedsByHost, facts: FactsByHost) -> list[Prob
             enabled = (state["secure"], state["users"], state["zookeeper_tls"])
             deployed = [name for name, is_on in zip(security.PROTECTIONS, enabled, strict=True) if is_on]
             # The certificates also cover an external ensemble, and configuration directories whose variables are missing too.
-            deployed += security.protections(state["certificates"])
-            if name := security.forgotten(deployed, wanted["unset"], wanted["secure"]):
+            deployed += security.list_deployed_protections(state["certificates"])
+            if name := security.find_missing_security_variable(deployed, wanted["unset"], wanted["secure"]):
                 hosts.setdefault(name, []).append(host)
     problem = "The cluster was deployed with this setting on, and the default would turn it off."
-    return [Problem(tuple(names), name, "not set", problem, f"{security.forgotten_fix(name)}.") for name, names in hosts.items()]
+    return [
+        Problem(tuple(names), name, "not set", problem, f"{security.suggest_missing_variable_fix(name)}.") for name, names in hosts.items()
+    ]
 
 
 def find(needs: NeedsByHost, facts: FactsByHost) -> Switch | None:

@@ -17,17 +17,17 @@ class Ensemble:
     responses: Mapping[str, Mapping[str, Any]]
 
     @property
-    def size(self) -> int:
+    def server_count(self) -> int:
         """The number of servers."""
         return len(self.states)
 
     @property
-    def majority(self) -> int:
+    def quorum_size(self) -> int:
         """The number of servers that a quorum needs."""
-        return self.size // 2 + 1
+        return self.server_count // 2 + 1
 
     @property
-    def serving(self) -> int:
+    def serving_count(self) -> int:
         """The number of servers that serve requests."""
         return sum(state in ("leader", "follower", "standalone", "observer") for state in self.states.values())
 
@@ -50,23 +50,23 @@ class Ensemble:
     def has_quorum(self) -> bool:
         """Whether a majority of the servers is serving under a leader."""
         # If no probed server is the leader, an unreachable ("lost") host may be. Followers serve requests only while there is a leader.
-        return self.serving >= self.majority and (bool(self.leaders) or "lost" in self.states.values())
+        return self.serving_count >= self.quorum_size and (bool(self.leaders) or "lost" in self.states.values())
 
 
-def managed_ensemble(view: ClusterView) -> Ensemble | None:
+def build_managed_ensemble(view: ClusterView) -> Ensemble | None:
     """Return the inventory's ensemble, or None if there is none or --limit excludes one of its servers."""
-    members = view.members(ZOOKEEPER)
-    if not members or not view.covers(ZOOKEEPER):
+    members = view.hosts_in_group(ZOOKEEPER)
+    if not members or not view.includes_entire_group(ZOOKEEPER):
         return None
     return Ensemble(
-        states={host.name: server_state(host) for host in members},
-        responses={host.name: host.part("zookeeper") for host in members},
+        states={host.name: describe_server_state(host) for host in members},
+        responses={host.name: host.probe_section("zookeeper") for host in members},
     )
 
 
-def external_ensemble(view: ClusterView) -> Ensemble | None:
+def build_external_ensemble(view: ClusterView) -> Ensemble | None:
     """Return the external ensemble, or None if no server allows the four-letter command srvr."""
-    responses = [response for probe in view.probes.values() for response in probe.get("external") or []]
+    responses = [response for probe in view.probe_results.values() for response in probe.get("external") or []]
     if not any(response["serving"] or response["allowed"] for response in responses):
         return None
     by_endpoint: dict[str, Mapping[str, Any]] = {}
@@ -76,9 +76,9 @@ def external_ensemble(view: ClusterView) -> Ensemble | None:
     return Ensemble(states, by_endpoint)
 
 
-def server_state(host: Host) -> str:
+def describe_server_state(host: Host) -> str:
     """Return the mode of a host's ZooKeeper server, or "down", or "lost" if the host is unreachable."""
     if host.probe is None:
         return "lost"
-    response = host.part("zookeeper")
+    response = host.probe_section("zookeeper")
     return str(response["mode"]) if response.get("serving") else "down"

@@ -36,27 +36,27 @@ class Host:
     cluster_ip: str = ""
     ssh_address: str = ""
 
-    def part(self, name: str) -> Mapping[str, Any]:
+    def probe_section(self, name: str) -> Mapping[str, Any]:
         """Return one part of the probe result, or an empty mapping if the host is unreachable or was not probed."""
         return (self.probe or {}).get(name) or {}
 
     @property
-    def units(self) -> Mapping[str, Any]:
+    def unit_states(self) -> Mapping[str, Any]:
         """The state of each systemd unit, by name."""
-        return self.part("units")
+        return self.probe_section("units")
 
-    def is_installed(self, name: str) -> bool:
+    def is_unit_installed(self, name: str) -> bool:
         """Return whether the host has a unit."""
-        return name in self.units and self.units[name]["load"] != "not-found"
+        return name in self.unit_states and self.unit_states[name]["load"] != "not-found"
 
-    def is_running(self, name: str) -> bool:
+    def is_unit_running(self, name: str) -> bool:
         """Return whether a unit runs, or systemd is starting it."""
-        unit = self.units.get(name, {})
+        unit = self.unit_states.get(name, {})
         return unit.get("active") in ("active", "activating") or bool(unit.get("restarting"))
 
     def describe_unit(self, name: str) -> str:
         """Return a human-readable description of a unit's state."""
-        unit = self.units.get(name)
+        unit = self.unit_states.get(name)
         if not unit:
             return f"{name}: state unknown"
         if unit["load"] == "not-found":
@@ -100,26 +100,26 @@ class ClusterView:
     firewall_fix: str = ""
 
     @cached_property
-    def hosts(self) -> list[Host]:
+    def evaluated_hosts(self) -> list[Host]:
         """The hosts to evaluate, which are all hosts that --limit does not exclude."""
         return [host for host in self.inventory if host.asked]
 
     @cached_property
-    def probes(self) -> dict[str, Mapping[str, Any]]:
+    def probe_results(self) -> dict[str, Mapping[str, Any]]:
         """The probe result of each reachable host, by name."""
-        return {host.name: host.probe for host in self.hosts if host.probe}
+        return {host.name: host.probe for host in self.evaluated_hosts if host.probe}
 
-    def members(self, group: str) -> list[Host]:
+    def hosts_in_group(self, group: str) -> list[Host]:
         """Return the hosts to evaluate in an inventory group."""
-        return [host for host in self.hosts if group in host.groups]
+        return [host for host in self.evaluated_hosts if group in host.groups]
 
-    def covers(self, group: str) -> bool:
+    def includes_entire_group(self, group: str) -> bool:
         """Return whether --limit excludes no host of an inventory group."""
         return all(host.asked for host in self.inventory if group in host.groups)
 
     def masters_with_status(self, status: str) -> list[Host]:
         """Return the hosts whose master reports a status, such as ALIVE."""
-        return [host for host in self.members(MASTER) if host.part("master").get("status") == status]
+        return [host for host in self.hosts_in_group(MASTER) if host.probe_section("master").get("status") == status]
 
     @cached_property
     def leader(self) -> Host | None:
@@ -130,15 +130,15 @@ class ClusterView:
     @property
     def ready_standbys(self) -> list[Host]:
         """The hosts whose master can take over."""
-        return [host for host in self.masters_with_status("STANDBY") if not host.part("master").get("not_ready")]
+        return [host for host in self.masters_with_status("STANDBY") if not host.probe_section("master").get("not_ready")]
 
     @property
     def leader_state(self) -> Mapping[str, Any]:
         """The leader's response, or an empty mapping if there is no leader."""
-        return self.leader.part("master") if self.leader else {}
+        return self.leader.probe_section("master") if self.leader else {}
 
     @cached_property
-    def listed_workers(self) -> dict[str, Mapping[str, Any]]:
+    def workers_listed_by_leader(self) -> dict[str, Mapping[str, Any]]:
         """The workers that the leader lists in any state, by id."""
         return {worker["id"]: worker for worker in self.leader_state.get("workers", [])}
 
@@ -147,23 +147,29 @@ class ClusterView:
         """The workers that the leader lists as ALIVE, by id."""
         return {worker["id"]: worker for worker in self.leader_state.get("workers", []) if worker["state"] == "ALIVE"}
 
-    def listed_worker(self, host: Host) -> Mapping[str, Any]:
+    def find_worker_in_leader_list(self, host: Host) -> Mapping[str, Any]:
         """Return the leader's entry for the worker that runs on a host, or an empty mapping."""
-        return self.listed_workers.get(host.part("worker").get("id", ""), {})
+        return self.workers_listed_by_leader.get(host.probe_section("worker").get("id", ""), {})
 
     def hosts_with_outdated_secret(self, secret: str) -> list[str]:
         """Return the names of the hosts that missed a change of one of sparkd's secrets."""
         if self.cluster.daemons != "sparkd":
             return []
-        versions = {host.name: host.part("secret_versions")[secret] for host in self.hosts if secret in host.part("secret_versions")}
+        versions = {
+            host.name: host.probe_section("secret_versions")[secret]
+            for host in self.evaluated_hosts
+            if secret in host.probe_section("secret_versions")
+        }
         newest = max(versions.values(), default=0)
         return [name for name, version in versions.items() if version < newest]
 
-    def in_maintenance(self, host: Host) -> bool:
+    def is_in_maintenance(self, host: Host) -> bool:
         """Return whether a host's worker is drained. An unreachable host counts only if it runs no other service."""
-        if "id" in host.part("worker"):
-            return bool(self.listed_worker(host).get("drained"))
+        if "id" in host.probe_section("worker"):
+            return bool(self.find_worker_in_leader_list(host).get("drained"))
         if host.probe is None and host.groups != {WORKER}:
             return False
         # A worker that was stopped for maintenance reports no id, so it is matched by its host.
-        return any(worker.get("drained") and worker["host"] in (host.name, host.address) for worker in self.listed_workers.values())
+        return any(
+            worker.get("drained") and worker["host"] in (host.name, host.address) for worker in self.workers_listed_by_leader.values()
+        )

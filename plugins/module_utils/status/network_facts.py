@@ -31,7 +31,7 @@ PORTS = {
 }
 
 
-def peer_groups(groups: Collection[str]) -> list[str]:
+def select_groups_to_resolve(groups: Collection[str]) -> list[str]:
     """Return the groups whose names a host in ``groups`` checks."""
     if MASTER in groups:
         return [WORKER, ZOOKEEPER, MASTER]
@@ -43,14 +43,14 @@ def build_network_facts(view: ClusterView) -> NetworkFacts:
     group_sizes = Counter(group for host in view.inventory for group in host.groups)
     hosts = []
     for host in view.inventory:
-        if host.part("network"):
+        if host.probe_section("network"):
             other_hosts_groups = set(group_sizes - Counter(host.groups))
             hosts.append(_build_host_facts(view, host, other_hosts_groups))
     return NetworkFacts(hosts, view.failed_connections, view.firewall_fix)
 
 
 def _build_host_facts(view: ClusterView, host: Host, other_hosts_groups: set[str]) -> HostFacts:
-    network = host.part("network")
+    network = host.probe_section("network")
     name = (host.probe or {})["address"]
     listeners = {}
     for kind, port in _find_service_ports(view, host).items():
@@ -75,10 +75,10 @@ def _build_host_facts(view: ClusterView, host: Host, other_hosts_groups: set[str
 
 def _find_service_ports(view: ClusterView, host: Host) -> dict[str, int]:
     """Return a host's ports by the keys of PORTS."""
-    ports = dict(host.part("ports"))
+    ports = dict(host.probe_section("ports"))
     # A worker may choose a random port at startup. Take the port from the leader's list, or else from the end of the worker id.
-    worker_id = host.part("worker").get("id", "")
-    port = str(view.listed_worker(host).get("port") or worker_id.rpartition("-")[2])
+    worker_id = host.probe_section("worker").get("id", "")
+    port = str(view.find_worker_in_leader_list(host).get("port") or worker_id.rpartition("-")[2])
     if port.isdigit():
         ports["worker"] = int(port)
     return ports
@@ -86,7 +86,7 @@ def _find_service_ports(view: ClusterView, host: Host) -> dict[str, int]:
 
 def _find_planned_address(host: Host, name: str) -> str:
     """Return the address that site.yml would write for the host's name, or an empty string if site.yml selects or looks up the address."""
-    network = host.part("network")
+    network = host.probe_section("network")
     if is_ip_address(name) or not network.get("is_managed"):
         return ""
     return host.cluster_ip or (host.ssh_address if host.ssh_address in network["addresses"] else "")
@@ -95,7 +95,7 @@ def _find_planned_address(host: Host, name: str) -> str:
 def _may_use_nat(host: Host, name: str, own_lookup: Lookup | None, listeners: Mapping[str, Listener]) -> bool:
     """Return whether a host's services can work although the host lacks the address of its own name."""
     # Masters and workers bind to the name. ZooKeeper can listen on all addresses instead.
-    if host.groups & {MASTER, WORKER} and not host.part("network").get("can_bind", True):
+    if host.groups & {MASTER, WORKER} and not host.probe_section("network").get("can_bind", True):
         return False
     bound: set[str] = set()
     for kind, listener in listeners.items():

@@ -17,23 +17,25 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.topology.etc_h
 MAX_CHANGED_NAMES = 60
 
 
-def own_addresses() -> list[str]:
+def read_own_addresses() -> list[str]:
     """Return the IPv4 addresses of this host."""
-    return sorted(set(re.findall(r"([\d.]+)\n\s+/32 host LOCAL", _read("/proc/net/fib_trie"))))
+    return sorted(set(re.findall(r"([\d.]+)\n\s+/32 host LOCAL", _read_text_or_empty("/proc/net/fib_trie"))))
 
 
-def probe(own_name: str, peers: Sequence[str], timeout_s: float) -> dict[str, Any]:
+def probe_names_and_listeners(own_name: str, peers: Sequence[str], timeout_s: float) -> dict[str, Any]:
     """Return the host's addresses, its listeners, and the lookups of its own name and of ``peers``, which are name:port."""
-    deployed = _deployed()
-    current = addresses_by_name(_read("/etc/hosts").splitlines())
+    deployed = _read_deployed_addresses()
+    current = addresses_by_name(_read_text_or_empty("/etc/hosts").splitlines())
     changed = [name for name, addresses in deployed.items() if current.get(name) != addresses][:MAX_CHANGED_NAMES]
     ports = dict.fromkeys(changed, 0) | {name.lower(): int(port) for name, _, port in (peer.rpartition(":") for peer in peers)}
     own_name = own_name.lower()
     ports = {own_name: 0} | {name: port for name, port in ports.items() if name != own_name}
-    names = tcp_probe.look_up_in_parallel(lambda name: look_up(name, ports[name], deployed.get(name, ()), timeout_s), ports, 2 * timeout_s)
+    names = tcp_probe.look_up_in_parallel(
+        lambda name: resolve_and_test_name(name, ports[name], deployed.get(name, ()), timeout_s), ports, 2 * timeout_s
+    )
     own_lookup = names[own_name]
     return {
-        "addresses": own_addresses(),
+        "addresses": read_own_addresses(),
         "listeners": {str(port): sorted(addresses) for port, addresses in listeners().items()},
         "names": names,
         "is_managed": own_name in deployed,
@@ -41,7 +43,7 @@ def probe(own_name: str, peers: Sequence[str], timeout_s: float) -> dict[str, An
     }
 
 
-def look_up(name: str, port: int, deployed: Sequence[str], timeout_s: float) -> dict[str, Any]:
+def resolve_and_test_name(name: str, port: int, deployed: Sequence[str], timeout_s: float) -> dict[str, Any]:
     """Return a name's addresses in the order of use, and whether ``port`` accepts connections at the first address.
 
     `deployed` has the addresses that site.yml wrote to /etc/hosts for this name. A connection is attempted only if the name resolves to
@@ -54,15 +56,15 @@ def look_up(name: str, port: int, deployed: Sequence[str], timeout_s: float) -> 
     return {"addresses": addresses, "connects": connects}
 
 
-def _deployed() -> dict[str, list[str]]:
+def _read_deployed_addresses() -> dict[str, list[str]]:
     """Return the addresses that site.yml wrote to /etc/hosts, by name."""
     try:
-        return dict(addresses_by_name(json.loads(_read(SAVED))["lines"]))
+        return dict(addresses_by_name(json.loads(_read_text_or_empty(SAVED))["lines"]))
     except (ValueError, KeyError, TypeError):
         return {}
 
 
-def _read(path: str) -> str:
+def _read_text_or_empty(path: str) -> str:
     try:
         return Path(path).read_text(encoding="utf-8", errors="replace")
     except OSError:

@@ -8,9 +8,9 @@ from typing import Any
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import AUXILIARY, SERVICE_GROUPS, Service
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.ensemble import (
-    external_ensemble,
-    managed_ensemble,
-    server_state,
+    build_external_ensemble,
+    build_managed_ensemble,
+    describe_server_state,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import MASTER, WORKER, ZOOKEEPER, ClusterView, Findings, Host
 
@@ -28,8 +28,8 @@ def build_report(view: ClusterView, findings: Findings) -> dict[str, Any]:
         "recovery_mode": cluster.recovery_mode,
         "master_url": cluster.master_url,
         "secure": cluster.secure,
-        "login": _login(view),
-        "certificates": security.certificates(view.probes) if cluster.secure else [],
+        "login": _build_login_entry(view),
+        "certificates": security.build_certificate_entries(view.probe_results) if cluster.secure else [],
         "healthy": not findings.problems,
         "leader": view.leader.name if view.leader else None,
         "standbys": [host.name for host in view.ready_standbys],
@@ -40,26 +40,26 @@ def build_report(view: ClusterView, findings: Findings) -> dict[str, Any]:
         "apps": [{"id": app["id"], "name": app["name"], "state": app["state"]} for app in view.leader_state.get("apps", [])],
         "drivers": [{"id": driver["id"], "state": driver["state"]} for driver in view.leader_state.get("drivers", [])],
         "driver_count": view.leader_state.get("driver_count", len(view.leader_state.get("drivers", []))),
-        "workers": _worker_counts(view),
-        "ensemble": _ensemble_entry(view),
-        "hosts": [_host_entry(view, host) for host in view.hosts],
+        "workers": _count_workers(view),
+        "ensemble": _build_ensemble_entry(view),
+        "hosts": [_build_host_entry(view, host) for host in view.evaluated_hosts],
         "left_out": [host.name for host in view.inventory if not host.asked],
         "problems": [problem.to_json() for problem in findings.problems],
         "notes": findings.notes,
         "warnings": findings.warnings,
     }
-    report["verdict"] = _verdict(report, len(view.members(MASTER)))
+    report["verdict"] = _format_verdict(report, len(view.hosts_in_group(MASTER)))
     return report
 
 
-def _login(view: ClusterView) -> dict[str, Any] | None:
+def _build_login_entry(view: ClusterView) -> dict[str, Any] | None:
     """Return how to log in to the leader or else the first reachable master, or None on an open cluster or without such a master."""
     cluster = view.cluster
-    host = view.leader or next((host for host in view.members(MASTER) if host.part("master")), None)
+    host = view.leader or next((host for host in view.hosts_in_group(MASTER) if host.probe_section("master")), None)
     if not cluster.secure or host is None:
         return None
     return {
-        "url": host.part("master")["web_url"],
+        "url": host.probe_section("master")["web_url"],
         "host": host.name,
         "user": "admin" if cluster.password_file else None,
         "password_file": cluster.password_file or None,
@@ -67,30 +67,30 @@ def _login(view: ClusterView) -> dict[str, Any] | None:
     }
 
 
-def _worker_counts(view: ClusterView) -> dict[str, Any]:
-    hosts = view.members(WORKER)
+def _count_workers(view: ClusterView) -> dict[str, Any]:
+    hosts = view.hosts_in_group(WORKER)
     drained = []
     missing = []
     for host in hosts:
-        worker = host.part("worker")
-        if view.in_maintenance(host):
+        worker = host.probe_section("worker")
+        if view.is_in_maintenance(host):
             drained.append(host.name)
         elif "id" not in worker or (view.leader and worker["id"] not in view.alive_workers):
             missing.append(host.name)
     # The leader's count would include the workers that --limit excludes.
-    alive = len(view.alive_workers) if view.covers(WORKER) else len(hosts) - len(missing) - len(drained)
+    alive = len(view.alive_workers) if view.includes_entire_group(WORKER) else len(hosts) - len(missing) - len(drained)
     return {"expected": len(hosts), "alive": alive, "missing": missing, "drained": drained}
 
 
-def _ensemble_entry(view: ClusterView) -> dict[str, Any] | None:
+def _build_ensemble_entry(view: ClusterView) -> dict[str, Any] | None:
     is_external = bool(view.cluster.external)
-    ensemble = external_ensemble(view) if is_external else managed_ensemble(view)
+    ensemble = build_external_ensemble(view) if is_external else build_managed_ensemble(view)
     if ensemble:
         return {
             "external": is_external,
             "checked": True,
-            "members": ensemble.size,
-            "serving": ensemble.serving,
+            "members": ensemble.server_count,
+            "serving": ensemble.serving_count,
             "quorum": ensemble.has_quorum,
             "leader": ensemble.leader,
             "synced_followers": ensemble.synced_followers,
@@ -102,57 +102,59 @@ def _ensemble_entry(view: ClusterView) -> dict[str, Any] | None:
     return None
 
 
-def _host_entry(view: ClusterView, host: Host) -> dict[str, Any]:
+def _build_host_entry(view: ClusterView, host: Host) -> dict[str, Any]:
     roles: list[dict[str, Any]] = []
     if ZOOKEEPER in host.groups:
-        roles.append({"role": "zookeeper", "state": server_state(host), "url": host.part("zookeeper").get("endpoint")})
+        roles.append({"role": "zookeeper", "state": describe_server_state(host), "url": host.probe_section("zookeeper").get("endpoint")})
     if MASTER in host.groups:
-        master = host.part("master")
-        roles.append({"role": "master", "state": _unless_lost(host, master.get("status", "down")), "url": master.get("web_url")})
+        master = host.probe_section("master")
+        roles.append(
+            {"role": "master", "state": _state_or_lost_if_unreachable(host, master.get("status", "down")), "url": master.get("web_url")}
+        )
     if WORKER in host.groups:
-        roles.append(_worker_role(view, host))
-    roles += [_auxiliary_role(view, host, service) for service in AUXILIARY if service.group in host.groups - {WORKER}]
+        roles.append(_build_worker_entry(view, host))
+    roles += [_build_auxiliary_service_entry(view, host, service) for service in AUXILIARY if service.group in host.groups - {WORKER}]
     if host.groups.isdisjoint(SERVICE_GROUPS):
-        roles.append({"role": "client", "state": _unless_lost(host, "up"), "url": None})
-    release = host.part("deployment").get("release") or None
+        roles.append({"role": "client", "state": _state_or_lost_if_unreachable(host, "up"), "url": None})
+    release = host.probe_section("deployment").get("release") or None
     return {"name": host.name, "reachable": host.probe is not None, "release": release, "roles": roles}
 
 
-def _unless_lost(host: Host, state: str) -> str:
+def _state_or_lost_if_unreachable(host: Host, state: str) -> str:
     """Return the state, or "lost" if the host is unreachable."""
     return "lost" if host.probe is None else state
 
 
-def _worker_role(view: ClusterView, host: Host) -> dict[str, Any]:
-    worker = host.part("worker")
+def _build_worker_entry(view: ClusterView, host: Host) -> dict[str, Any]:
+    worker = host.probe_section("worker")
     url = worker.get("web_url")
     if view.cluster.secure:
-        url = _proxied_url(view, f"/proxy/{worker['id']}/") if worker.get("id") else None
+        url = _build_leader_proxy_url(view, f"/proxy/{worker['id']}/") if worker.get("id") else None
     resources = {key: worker.get(key) for key in ("cores", "cores_used", "memory_mb", "memory_used_mb", "executors")}
-    return {"role": "worker", "state": _worker_state(view, host), "url": url, **resources}
+    return {"role": "worker", "state": _describe_worker_state(view, host), "url": url, **resources}
 
 
-def _worker_state(view: ClusterView, host: Host) -> str:
-    if view.in_maintenance(host):
+def _describe_worker_state(view: ClusterView, host: Host) -> str:
+    if view.is_in_maintenance(host):
         return "drained"
-    if "id" not in host.part("worker"):
-        return _unless_lost(host, "down")
-    return "set aside" if view.listed_worker(host).get("set_aside") else "up"
+    if "id" not in host.probe_section("worker"):
+        return _state_or_lost_if_unreachable(host, "down")
+    return "set aside" if view.find_worker_in_leader_list(host).get("set_aside") else "up"
 
 
-def _auxiliary_role(view: ClusterView, host: Host, service: Service) -> dict[str, Any]:
-    is_up = host.units.get(service.unit, {}).get("active") == "active"
+def _build_auxiliary_service_entry(view: ClusterView, host: Host, service: Service) -> dict[str, Any]:
+    is_up = host.unit_states.get(service.unit, {}).get("active") == "active"
     url = None
     if service.name == "history":
-        url = _proxied_url(view, "/history-server/") if view.cluster.secure else view.cluster.history_url
+        url = _build_leader_proxy_url(view, "/history-server/") if view.cluster.secure else view.cluster.history_url
     elif service.name == "connect":
-        server = host.part("connect")
+        server = host.probe_section("connect")
         is_up = bool(server) and not server["error"]
         url = server.get("url")
-    return {"role": service.name, "state": _unless_lost(host, "up" if is_up else "down"), "url": url or None}
+    return {"role": service.name, "state": _state_or_lost_if_unreachable(host, "up" if is_up else "down"), "url": url or None}
 
 
-def _proxied_url(view: ClusterView, path: str) -> str | None:
+def _build_leader_proxy_url(view: ClusterView, path: str) -> str | None:
     """Return the URL of a path on the leader, or None if there is no leader.
 
     On a secure cluster, browsers reach workers and the history server only through the leader.
@@ -161,7 +163,7 @@ def _proxied_url(view: ClusterView, path: str) -> str | None:
     return f"{leader_url}{path}" if leader_url else None
 
 
-def _verdict(report: Mapping[str, Any], masters: int) -> str:
+def _format_verdict(report: Mapping[str, Any], masters: int) -> str:
     """Return the one-line summary of the report."""
     if report["problems"]:
         problems = report["problems"]

@@ -32,7 +32,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.checks 
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.checks.hosts import NO_PYTHON, lacks_python
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
-    reset_command,
+    format_worker_reset_command,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import (
     Cluster,
@@ -43,7 +43,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model i
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.report import SCHEMA, build_report
 
-__all__ = ["NO_PYTHON", "RULES", "SCHEMA", "Cluster", "Host", "Problem", "judge", "lacks_python", "reset_command"]
+__all__ = ["NO_PYTHON", "RULES", "SCHEMA", "Cluster", "Host", "Problem", "evaluate_health", "format_worker_reset_command", "lacks_python"]
 
 Rule = Callable[[ClusterView, Findings], None]
 
@@ -51,39 +51,39 @@ Rule = Callable[[ClusterView, Findings], None]
 RULES: tuple[Rule, ...] = (
     protection.check_security,
     hosts.check_network,
-    restarts.check_restarts,
+    restarts.check_restart_loops,
     masters.check_each_master,
     masters.check_one_leader,
-    masters.check_upload_copies,
-    hosts.check_reachable,
+    masters.check_standby_for_uploads,
+    hosts.check_hosts_reachable,
     workers.check_each_worker,
-    workers.check_unknown_workers,
+    workers.check_workers_outside_inventory,
     workers.check_unknown_drivers,
     zookeeper.check_managed_ensemble,
     zookeeper.check_external_ensemble,
     masters.check_latchkeepers,
-    auxiliary.check_services,
+    auxiliary.check_auxiliary_services,
     auxiliary.check_event_logs,
-    auxiliary.check_connect,
-    deployment.check_implementations,
-    deployment.check_enabled,
-    deployment.check_verification,
-    deployment.check_records,
-    deployment.check_versions,
+    auxiliary.check_connect_servers,
+    deployment.check_daemon_implementations,
+    deployment.check_units_start_at_boot,
+    deployment.check_last_verification,
+    deployment.check_deployment_records,
+    deployment.check_python_and_java_versions,
     deployment.check_extra_pythons,
     deployment.check_replaced_java,
     protection.check_outdated_secrets,
-    protection.check_authorities,
-    protection.check_missing_variable,
+    protection.check_hosts_trust_same_cas,
+    protection.check_missing_security_variable,
     deployment.check_class_archives,
     hosts.check_disks,
     deployment.check_pending_restarts,
     masters.check_last_backup,
-    masters.check_suspensions,
+    masters.check_leader_suspensions,
 )
 
 
-def judge(
+def evaluate_health(
     cluster: Cluster,
     inventory: Sequence[Host],
     now_s: float = 0.0,
@@ -96,18 +96,18 @@ def judge(
     """
     view = ClusterView(cluster, inventory, now_s, failed_connections, firewall_fix)
     findings = Findings()
-    for rule in _select_rules(view):
+    for rule in _select_applicable_rules(view):
         rule(view, findings)
     findings = Findings(put_causes_first(findings.problems), sorted(findings.notes), sorted(findings.warnings))
-    if protection.is_open_by_omission(view):  # The report must not show the URLs and the login of a secure cluster.
+    if protection.is_open_without_explicit_setting(view):  # The report must not show the URLs and the login of a secure cluster.
         view = replace(view, cluster=replace(cluster, secure=False))
     return build_report(view, findings)
 
 
-def _select_rules(view: ClusterView) -> Sequence[Rule]:
+def _select_applicable_rules(view: ClusterView) -> Sequence[Rule]:
     """Return the rules that apply. With the wrong credentials, the probes show only which hosts are reachable."""
-    if protection.is_switch_unfinished(view):
-        return (protection.check_unfinished_switch, hosts.check_reachable)
+    if protection.is_security_switch_unfinished(view):
+        return (protection.check_unfinished_security_switch, hosts.check_hosts_reachable)
     if protection.has_wrong_credentials(view):
-        return (protection.check_missing_variable, hosts.check_reachable)
+        return (protection.check_missing_security_variable, hosts.check_hosts_reachable)
     return RULES

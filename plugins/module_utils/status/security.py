@@ -27,12 +27,12 @@ SERVICES = {
 }
 
 
-def protections(installed: Collection[Mapping[str, Any]]) -> list[str]:
+def list_deployed_protections(installed: Collection[Mapping[str, Any]]) -> list[str]:
     """Return the variables that were true when a host got these certificates."""
     return [name for name, file in PROTECTIONS.items() if any(certificate["path"].endswith(f"/{file}") for certificate in installed)]
 
 
-def forgotten(deployed: Collection[str], unset: Collection[str], secure: bool) -> str:
+def find_missing_security_variable(deployed: Collection[str], unset: Collection[str], secure: bool) -> str:
     """Return the variable whose default would turn off a deployed protection, or "". ``secure`` is this run's cluster_secure."""
     # An explicit `cluster_secure: false` also turns off the two settings that depend on it.
     if not secure and "cluster_secure" in deployed:
@@ -41,12 +41,12 @@ def forgotten(deployed: Collection[str], unset: Collection[str], secure: bool) -
     return name if name in deployed and name in unset else ""
 
 
-def forgotten_fix(name: str) -> str:
-    """Return the fix for a variable that `forgotten` has returned."""
+def suggest_missing_variable_fix(name: str) -> str:
+    """Return the fix for a variable that `find_missing_security_variable` has returned."""
     return f"pass the missing -e option or group_vars file, or set {name}: true. To turn the setting off, set {name}: false"
 
 
-def open_cluster_fix(daemons: str) -> str:
+def suggest_open_cluster_fix(daemons: str) -> str:
     """Return the choices for an open cluster whose inventory does not set cluster_secure."""
     keep = "set cluster_secure: false to keep the cluster open, so that any client that reaches a master can run code"
     if daemons == "apache":
@@ -57,22 +57,25 @@ def open_cluster_fix(daemons: str) -> str:
     )
 
 
-def _earliest(probes: Probes) -> Iterator[tuple[str, Mapping[str, Any]]]:
+def _find_first_expiring_certificates(probes: Probes) -> Iterator[tuple[str, Mapping[str, Any]]]:
     """Yield each host that has certificates, with the certificate that expires first."""
     for host, probe in probes.items():
         if probe.get("certificates"):
             yield host, min(probe["certificates"], key=lambda certificate: certificate["not_after"])
 
 
-def certificates(probes: Probes) -> list[dict[str, str]]:
+def build_certificate_entries(probes: Probes) -> list[dict[str, str]]:
     """Return the report's entries for each host's earliest expiry, sorted by time."""
-    entries = [{"host": host, "path": first["path"], "expires": health.iso_time(first["not_after"])} for host, first in _earliest(probes)]
+    entries = [
+        {"host": host, "path": first["path"], "expires": health.iso_time(first["not_after"])}
+        for host, first in _find_first_expiring_certificates(probes)
+    ]
     return sorted(entries, key=lambda entry: entry["expires"])
 
 
-def problems(probes: Probes, now_s: float) -> Iterator[health.Problem]:
+def find_security_problems(probes: Probes, now_s: float) -> Iterator[health.Problem]:
     """Yield the expired certificates and the unprotected services of a secure cluster."""
-    for host, first in _earliest(probes):
+    for host, first in _find_first_expiring_certificates(probes):
         if first["not_after"] <= now_s:
             yield health.certificate_expiry(host, first["path"], first["not_after"], now_s)
     for host, probe in probes.items():
@@ -84,7 +87,7 @@ def problems(probes: Probes, now_s: float) -> Iterator[health.Problem]:
             yield health.Problem("not_secure", host, message, fix)
 
 
-def expiry_warnings(probes: Probes, now_s: float) -> list[str]:
+def find_expiry_warnings(probes: Probes, now_s: float) -> list[str]:
     """Return one warning for all certificates that are due for renewal and expire soon, or no warning."""
     due = sorted(
         (certificate["not_after"], host, certificate["path"])
@@ -100,7 +103,7 @@ def expiry_warnings(probes: Probes, now_s: float) -> list[str]:
     return [f"{first.message}{more}; {first.fix}"]
 
 
-def rotation_warnings(probes: Probes, zookeeper_secret_matters: bool) -> Iterator[str]:
+def find_unrotated_secret_warnings(probes: Probes, zookeeper_secret_matters: bool) -> Iterator[str]:
     """Yield a warning for the secrets that submitted code could read while the cluster was open, and that are still valid."""
     # Stored by 0.7.0 or earlier: these releases turned security on without replacing the secrets.
     names = {name for probe in probes.values() for name in probe.get("unrotated", ())}

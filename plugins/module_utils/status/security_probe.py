@@ -32,7 +32,7 @@ PATHS = {"master": "/json/status", "rest": "/v1/submissions/status/none", "worke
 UNENCRYPTED, UNAUTHENTICATED = "unencrypted", "unauthenticated"
 
 
-def certificates(root: Path = Path("/")) -> list[dict[str, Any]]:
+def read_certificate_expiries(root: Path = Path("/")) -> list[dict[str, Any]]:
     """Return the path, the expiry time and the renewal time of each certificate file. An open cluster has no certificates."""
     try:
         entries = json.loads((root / EXPIRY_FILE.relative_to("/")).read_text(encoding="utf-8"))["certificates"]
@@ -41,10 +41,10 @@ def certificates(root: Path = Path("/")) -> list[dict[str, Any]]:
         return []
 
 
-def unrotated(now_s: float, file: Path | None = None) -> list[str]:
+def find_unrotated_secrets(now_s: float, file: Path | None = None) -> list[str]:
     """Return the names of the secrets in `file` (default: OPEN_SECRETS_FILE) that are still valid."""
 
-    def valid(name: str) -> list[str]:
+    def read_valid_secret_values(name: str) -> list[str]:
         text = OPEN_SECRETS_FILE.with_name("rest.keys" if name == "rest" else f"{name}.secret").read_text(encoding="utf-8").strip()
         if name != "rest":
             return [text]
@@ -53,12 +53,16 @@ def unrotated(now_s: float, file: Path | None = None) -> list[str]:
 
     try:
         digests = json.loads((file or OPEN_SECRETS_FILE).read_text(encoding="utf-8"))
-        return [name for name in digests if any(hashlib.sha256(value.encode()).hexdigest() == digests[name] for value in valid(name))]
+        return [
+            name
+            for name in digests
+            if any(hashlib.sha256(value.encode()).hexdigest() == digests[name] for value in read_valid_secret_values(name))
+        ]
     except (OSError, ValueError):
         return []
 
 
-def _read_versions(state_dir: str) -> str:
+def _read_secret_versions_file(state_dir: str) -> str:
     try:
         with open_file(Path(state_dir, VERSIONS_FILE), root_only=True) as file:
             return str(file.read(LIMIT).decode(errors="replace"))
@@ -66,23 +70,23 @@ def _read_versions(state_dir: str) -> str:
         return ""
 
 
-def secret_versions(state_dir: str) -> dict[str, int]:
+def read_secret_versions(state_dir: str) -> dict[str, int]:
     """Return the version of each secret that this host last received."""
-    return dict(parse_versions(_read_versions(state_dir)))
+    return dict(parse_versions(_read_secret_versions_file(state_dir)))
 
 
-def rotation_unfinished(state_dir: str) -> bool:
+def is_rotation_unfinished(state_dir: str) -> bool:
     """Return whether this host has not yet received the last step of a rotation of the cluster secret."""
-    return bool(rotation_target(_read_versions(state_dir)))
+    return bool(rotation_target(_read_secret_versions_file(state_dir)))
 
 
-def authorities() -> dict[str, str]:
+def hash_trusted_cas() -> dict[str, str]:
     """Return the SHA-256 of the CA certificates that this host trusts, by kind of CA."""
     texts = {kind: text_or_empty(pages.ACCESS_DIR / f"{kind}-ca.pem") for kind in ("web", "zookeeper")}
     return {kind: hashlib.sha256(text.encode()).hexdigest() for kind, text in texts.items() if text}
 
 
-def _unverified_context() -> ssl.SSLContext:
+def _create_unverified_tls_context() -> ssl.SSLContext:
     """Return a context that accepts any server, so that a service with an invalid certificate is still checked."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
@@ -90,10 +94,10 @@ def _unverified_context() -> ssl.SSLContext:
     return context
 
 
-def http_exposure(address: str, port: int, path: str, timeout_s: float) -> str:
+def probe_http_protection(address: str, port: int, path: str, timeout_s: float) -> str:
     """Send a request without credentials. Return UNENCRYPTED, UNAUTHENTICATED, or "" if the service rejects it or is down."""
     try:
-        response = pages.request(pages.join_endpoint(address, port), path, timeout_s, pages.PAGE_LIMIT, _unverified_context())
+        response = pages.request(pages.join_endpoint(address, port), path, timeout_s, pages.PAGE_LIMIT, _create_unverified_tls_context())
     except pages.PageError:
         return ""
     if not response.encrypted:
@@ -101,11 +105,11 @@ def http_exposure(address: str, port: int, path: str, timeout_s: float) -> str:
     return UNAUTHENTICATED if response.status == 200 else ""
 
 
-def zookeeper_exposure(address: str, port: int, timeout_s: float) -> str:
+def probe_zookeeper_encryption(address: str, port: int, timeout_s: float) -> str:
     """Return UNENCRYPTED if a ZooKeeper server responds to a plain command, and "" otherwise."""
     # A TLS server logs an error for each plain connection, so the plain command is sent only after a failed handshake.
     try:
-        context = _unverified_context()
+        context = _create_unverified_tls_context()
         context.load_cert_chain(pages.ACCESS_DIR / "zookeeper.pem")
         with socket.create_connection((address, port), timeout_s) as connection, context.wrap_socket(connection):
             return ""
@@ -120,14 +124,14 @@ def zookeeper_exposure(address: str, port: int, timeout_s: float) -> str:
         return ""
 
 
-def exposed(address: str, ports: Mapping[str, Any], timeout_s: float) -> list[dict[str, Any]]:
+def find_unprotected_services(address: str, ports: Mapping[str, Any], timeout_s: float) -> list[dict[str, Any]]:
     """Return the unprotected services. ``ports`` maps "zookeeper" and the keys of PATHS to ports. A port of 0 is skipped."""
 
-    def check(service: str, port: int) -> dict[str, Any]:
+    def probe_service_protection(service: str, port: int) -> dict[str, Any]:
         if service == "zookeeper":
-            return {"service": service, "port": port, "exposure": zookeeper_exposure(address, port, timeout_s)}
-        return {"service": service, "port": port, "exposure": http_exposure(address, port, PATHS[service], timeout_s)}
+            return {"service": service, "port": port, "exposure": probe_zookeeper_encryption(address, port, timeout_s)}
+        return {"service": service, "port": port, "exposure": probe_http_protection(address, port, PATHS[service], timeout_s)}
 
     with ThreadPoolExecutor(max_workers=len(PATHS) + 1) as pool:
-        results = [pool.submit(check, service, int(port)) for service, port in ports.items() if int(port)]
+        results = [pool.submit(probe_service_protection, service, int(port)) for service, port in ports.items() if int(port)]
     return [result.result() for result in results if result.result()["exposure"]]

@@ -10,13 +10,13 @@ from typing import Any
 MAX_EXPECTED = 5
 
 
-def parse(metrics: str) -> int:
+def parse_suspension_count(metrics: str) -> int:
     """Return a master's number of suspensions in the last 30 minutes, or 0 if the master does not report that metric."""
     match = re.search(r"(?m)^sparkd_suspensions_recent (\d+)", metrics)
     return int(match[1]) if match else 0
 
 
-def warnings(probes: Mapping[str, Mapping[str, Any]], recovery_mode: str) -> list[str]:
+def find_suspension_warnings(probes: Mapping[str, Mapping[str, Any]], recovery_mode: str) -> list[str]:
     """Return a warning if suspensions are frequent. Standbys count too, because a suspension can cause a failover."""
     counts = {host: probe["suspensions"] for host, probe in probes.items() if probe.get("suspensions")}
     total = sum(counts.values())

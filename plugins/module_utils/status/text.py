@@ -6,50 +6,50 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.health import abbreviate_list
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text_table import table
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text_table import format_table
 
 
-def render(report: Mapping[str, Any]) -> str:
+def render_report(report: Mapping[str, Any]) -> str:
     """Return the host table, the problems with their fixes, and the verdict as the last line."""
     lines = [
         f"Cluster {report['cluster']}: Spark {report['spark_version']} ({report['daemons']} daemons),"
         f" recovery {report['recovery_mode']}, {report['master_url']}",
-        *_releases(report),
+        *_format_release_lines(report),
         "",
-        *table(("HOST", "ROLE", "STATE", "CORES", "MEMORY", "URL"), list(_rows(report)), frozenset({3, 4})),
+        *format_table(("HOST", "ROLE", "STATE", "CORES", "MEMORY", "URL"), list(_build_host_table_rows(report)), frozenset({3, 4})),
         "",
     ]
     if report["leader"]:
         lines.append(
             f"In use: {report['cores_used']} of {report['cores']} cores,"
-            f" {_memory(report['memory_used_mb'])} of {_memory(report['memory_mb'])} memory;"
+            f" {_format_memory_size(report['memory_used_mb'])} of {_format_memory_size(report['memory_mb'])} memory;"
             f" {len(report['apps'])} applications, {report.get('driver_count', len(report['drivers']))} drivers"
         )
     if not report["left_out"] or report["ensemble"]:
-        lines.append(_ensemble(report["ensemble"]))
+        lines.append(_format_ensemble_line(report["ensemble"]))
     if report.get("certificates"):
         lines.append(f"Certificates: the first expires on {report['certificates'][0]['expires'][:10]}")
     if report.get("login"):
-        lines += _login(report["login"])
+        lines += _format_login_lines(report["login"])
     if not report.get("secure"):
         lines.append("Security: the cluster is open, so any client that reaches a master can run code (see docs/security.md)")
     if not report.get("secure") and any(problem["code"] == "variable_missing" for problem in report["problems"]):
         del lines[1:]  # The probes had no credentials, so running services appear to be down.
     lines += [f"Note: {note}" for note in report["notes"]]
-    lines += [f"Warning: {_indent(warning)}" for warning in report.get("warnings", ())]
+    lines += [f"Warning: {_indent_following_lines(warning)}" for warning in report.get("warnings", ())]
     if report["problems"]:
         lines += ["", "What to do:"]
-        lines += [f"  - {problem['message']}\n    {_indent(problem['fix'])}" for problem in report["problems"]]
+        lines += [f"  - {problem['message']}\n    {_indent_following_lines(problem['fix'])}" for problem in report["problems"]]
     lines += ["", report["verdict"]]
     return "\n".join(lines)
 
 
-def _indent(text: str) -> str:
+def _indent_following_lines(text: str) -> str:
     """Indent the lines after the first, as in the list of blocked connections."""
     return text.replace("\n", "\n    ")
 
 
-def _releases(report: Mapping[str, Any]) -> list[str]:
+def _format_release_lines(report: Mapping[str, Any]) -> list[str]:
     """Return the line with the releases of the reachable hosts, or no line if no release is known."""
     hosts_by_release: dict[str | None, list[str]] = {}
     for host in report["hosts"]:
@@ -63,18 +63,18 @@ def _releases(report: Mapping[str, Any]) -> list[str]:
     return [f"Releases of spark-ha: {listing}"]
 
 
-def _login(login: Mapping[str, Any]) -> list[str]:
-    def show(path: str) -> str:
+def _format_login_lines(login: Mapping[str, Any]) -> list[str]:
+    def format_cat_command(path: str) -> str:
         return f"ansible {login['host']} -b -a 'cat {path}'"
 
     return [
         f"Log in at {login['url']} as {login['user'] or 'a user from spark_web_users'}",
-        *([f"  Password: {show(login['password_file'])}"] if login["password_file"] else []),
-        f"  CA certificate for the browser: {show(login['ca_file'])}",
+        *([f"  Password: {format_cat_command(login['password_file'])}"] if login["password_file"] else []),
+        f"  CA certificate for the browser: {format_cat_command(login['ca_file'])}",
     ]
 
 
-def _rows(report: Mapping[str, Any]) -> list[tuple[str, ...]]:
+def _build_host_table_rows(report: Mapping[str, Any]) -> list[tuple[str, ...]]:
     rows: list[tuple[str, ...]] = []
     for host in report["hosts"]:
         name = host["name"]
@@ -82,13 +82,13 @@ def _rows(report: Mapping[str, Any]) -> list[tuple[str, ...]]:
             cores = memory = ""
             if role.get("cores") is not None:
                 cores = f"{role['cores_used']}/{role['cores']}"
-                memory = f"{_memory(role['memory_used_mb'])}/{_memory(role['memory_mb'])}"
+                memory = f"{_format_memory_size(role['memory_used_mb'])}/{_format_memory_size(role['memory_mb'])}"
             rows.append((name, role["role"], role["state"], cores, memory, role["url"] or ""))
             name = ""
     return rows
 
 
-def _ensemble(ensemble: Mapping[str, Any] | None) -> str:
+def _format_ensemble_line(ensemble: Mapping[str, Any] | None) -> str:
     if ensemble is None:
         return "Ensemble: none"
     if not ensemble["checked"]:
@@ -99,5 +99,5 @@ def _ensemble(ensemble: Mapping[str, Any] | None) -> str:
     return f"Ensemble: {kind}{ensemble['serving']} of {ensemble['members']} servers serving, leader {leader}{synced}"
 
 
-def _memory(megabytes: int) -> str:
+def _format_memory_size(megabytes: int) -> str:
     return f"{megabytes / 1024:.1f}G" if megabytes >= 1024 else f"{megabytes}M"

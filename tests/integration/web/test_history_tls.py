@@ -63,7 +63,7 @@ def test_only_a_client_with_a_certificate_is_served(tmp_path: Path) -> None:
             assert b'href="/history-server/static/' in get("/", client_key), log.read_text()
             # Submitted code can read the host's key, so that key must not authenticate a client.
             assert not get("/api/v1/version", None) and not get("/api/v1/version", tmp_path / "host.pem")
-            assert not security_probe.exposed("127.0.0.1", {"history": port}, 60)
+            assert not security_probe.find_unprotected_services("127.0.0.1", {"history": port}, 60)
         finally:
             if process.poll() is None:
                 os.killpg(process.pid, signal.SIGKILL)

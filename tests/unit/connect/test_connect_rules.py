@@ -17,7 +17,7 @@ from status_samples import APP, GROUPS, SHARED, codes, probes
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions
 from ansible_collections.spark_ha.standalone.plugins.module_utils.connect import probe, settings
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import connect, rules, security_switch
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, judge
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, evaluate_health
 
 WITH = {**LAB, "spark_connect": ["edge"]}
 SECURE = {"cluster_secure": True, "spark_daemons": "sparkd"}
@@ -107,7 +107,7 @@ def test_status_requires_a_session(server: str, proxy: str, answer: dict[str, An
     units = {name: {"load": "loaded", "active": active, "sub": active} for name, active in states.items()}
     answers = probes() | {"d": {"units": units, "connect": {"url": "sc://d:15002", "error": None, "open": False, **answer}}}
     groups = GROUPS | {"d": frozenset({"spark_connect"})}
-    report = judge(SHARED, [Host(name, groups[name], found) for name, found in answers.items()])
+    report = evaluate_health(SHARED, [Host(name, groups[name], found) for name, found in answers.items()])
     assert codes(report) == expected
     assert report["hosts"][-1]["roles"] == [{"role": "connect", "state": state, "url": "sc://d:15002"}]
 

@@ -11,8 +11,8 @@ from project import ROOT
 from ansible_collections.spark_ha.standalone.plugins.module_utils.backup.file import VARIABLES as BACKUP_VARIABLES
 from ansible_collections.spark_ha.standalone.plugins.module_utils.deployment import changes, record_file
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight import host_settings, releases
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, judge
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, evaluate_health
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render_report
 
 GROUPS = {"zookeeper": ["z"], "spark_masters": ["m1", "m2"], "spark_workers": ["w1", "w2"]}
 HOSTS = ["z", "m1", "m2", "w1", "w2"]
@@ -56,7 +56,7 @@ class Hosts:
 
     def status(self, names=HOSTS):
         probed = [Host(name, frozenset({"spark_clients"}), {"deployment": state}) for name, state in self.read(names).items()]
-        return judge(Cluster("lab", "sparkd", "4.3.0", "NONE", "spark://m1:7077"), probed)
+        return evaluate_health(Cluster("lab", "sparkd", "4.3.0", "NONE", "spark://m1:7077"), probed)
 
     def missed(self, names=HOSTS):
         """Return the hosts that the status names. Any other warning is returned in full."""
@@ -185,9 +185,9 @@ def test_tags_that_omit_files_make_a_run_partial(tags, skipped, partial):
 
 
 def test_the_status_shows_the_releases(hosts):
-    assert "\nRelease: spark-ha 0.6.0\n" in render(hosts.status())
+    assert "\nRelease: spark-ha 0.6.0\n" in render_report(hosts.status())
     hosts.deploy(release="0.7.0", down=["w2"])
-    assert "0.7.0 on z, m1, m2, w1; 0.6.0 on w2\n" in render(hosts.status())
+    assert "0.7.0 on z, m1, m2, w1; 0.6.0 on w2\n" in render_report(hosts.status())
     assert hosts.missed() == "w2"
 
 
@@ -198,7 +198,7 @@ def test_a_host_without_a_record_is_named_only_after_it_missed_the_upgrade(tmp_p
     assert hosts.missed() == ""
     hosts.deploy(down=["m1"])
     assert hosts.missed() == "m1"
-    assert "0.5.0 on m1" in render(hosts.status())
+    assert "0.5.0 on m1" in render_report(hosts.status())
 
 
 def test_an_older_checkout_leaves_stale_records(hosts):

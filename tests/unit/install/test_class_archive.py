@@ -20,7 +20,7 @@ from ansible.module_utils.testing import patch_module_args
 from project import ROOT
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install import archive_build
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, judge
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, evaluate_health
 from ansible_collections.spark_ha.standalone.plugins.modules import class_archives
 from sparkd.processes.launching import java
 from sparkd.rpc.spark.messages import Command
@@ -153,7 +153,7 @@ def test_a_stale_archive_is_unused_and_is_replaced(host: Installation, changed: 
 
 def test_the_status_warns_about_a_stale_archive() -> None:
     hosts = [Host(name, frozenset({"spark_workers"}), {"address": name, "stale_archive": name == "old"}) for name in ("old", "new")]
-    warnings = judge(Cluster("lab", "sparkd", "4.3.0", "NONE", "spark://a:7077"), hosts)["warnings"]
+    warnings = evaluate_health(Cluster("lab", "sparkd", "4.3.0", "NONE", "spark://a:7077"), hosts)["warnings"]
     assert [text.partition(",")[0] for text in warnings if "class data archive" in text] == ["jobs start more slowly on old"]
 
 

@@ -146,7 +146,7 @@ def test_turning_users_on_replaces_the_generated_secrets_and_off_keeps_the_regis
     assert deploy(before, cluster=before["cluster"])["cluster"] == before["cluster"]
     off = deploy(on, {"vic": {}}, shared=None)
     assert off["users"] == before["users"] + "ada::removed\nbob::removed\n" and secrets(deploy(off)) == secrets(on)
-    token, cluster = security.rotation_warnings({"m": {"shared_secrets": ["cluster", "rest"]}}, False)
+    token, cluster = security.find_unrotated_secret_warnings({"m": {"shared_secrets": ["cluster", "rest"]}}, False)
     assert "sparkd_rotate=rest" in token and "sparkd_cluster_secret" in cluster
 
 

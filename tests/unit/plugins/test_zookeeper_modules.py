@@ -167,7 +167,7 @@ async def test_an_expired_peer_certificate_is_reported_after_its_renewal(
     context.load_cert_chain(authority.issue("server", days=days))
     monkeypatch.setattr(zookeeper_state, "tls_files", lambda: (authority.file, None))
     monkeypatch.setattr(zookeeper_state, "is_outdated", lambda _: True)
-    monkeypatch.setattr(zookeeper_state, "certificates", lambda: [{"not_after": 2**40 if renewed else 0}])
+    monkeypatch.setattr(zookeeper_state, "read_certificate_expiries", lambda: [{"not_after": 2**40 if renewed else 0}])
     async with await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0, ssl=context) as server:
         (host / "data/myid").write_text("1")
         (host / "zoo.cfg").write_text(f"server.1=127.0.0.1:2888:{server.sockets[0].getsockname()[1]}\n")

@@ -140,7 +140,7 @@ def test_producers_in_other_packages_return_the_declared_keys(tmp_path: Path) ->
     expiry = tmp_path / security_probe.EXPIRY_FILE.relative_to("/")
     expiry.parent.mkdir(parents=True)
     expiry.write_text('{"certificates": [{"path": "a.pem", "not_after": 2, "renew_after": 1}]}')
-    assert security_probe.certificates(tmp_path)[0].keys() == facts.InstalledCertificate.__required_keys__
+    assert security_probe.read_certificate_expiries(tmp_path)[0].keys() == facts.InstalledCertificate.__required_keys__
 
 
 def test_the_module_accepts_and_documents_the_declared_arguments() -> None:

@@ -3,11 +3,11 @@
 import pytest
 from status_samples import GROUPS, SHARED, probes
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, judge
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, evaluate_health
 
 
 def report(responses):
-    return judge(SHARED, [Host(name, GROUPS[name], response) for name, response in responses.items()])
+    return evaluate_health(SHARED, [Host(name, GROUPS[name], response) for name, response in responses.items()])
 
 
 @pytest.mark.parametrize(("load", "playbook"), [("not-found", "site.yml"), ("loaded", "start.yml")])

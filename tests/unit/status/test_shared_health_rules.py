@@ -62,7 +62,7 @@ class Network:
         variables = {"hostvars": self, "ansible_play_hosts": list(ADDRESSES)}
         second_round = status_connections.evaluate(variables, status_connections.evaluate(variables, "").failed)
         hosts = [status_rules.Host(host, GROUPS, self.probe(host) | changes.get(host, {})) for host in ADDRESSES]
-        return status_rules.judge(SHARED, hosts, 0, second_round.connections, second_round.firewall_fix)
+        return status_rules.evaluate_health(SHARED, hosts, 0, second_round.connections, second_round.firewall_fix)
 
     def master_report(self, host):
         connections = []

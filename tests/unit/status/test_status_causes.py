@@ -7,7 +7,7 @@ from status_samples import GROUPS, SHARED, codes, master, probes
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.excerpt import error_lines
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared.network_rules import FailedConnection
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, judge
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, evaluate_health
 from ansible_collections.spark_ha.standalone.plugins.modules.cluster_probe import is_restarting
 
 RUNNING = {"load": "loaded", "active": "active", "sub": "running"}
@@ -40,7 +40,7 @@ def restarting(error):
 
 def report(cluster, failed_connections=(), **addresses):
     hosts = [Host(name, GROUPS[name], probe, **addresses) for name, probe in cluster.items()]
-    return judge(SHARED, hosts, failed_connections=failed_connections, firewall_fix="allow it")
+    return evaluate_health(SHARED, hosts, failed_connections=failed_connections, firewall_fix="allow it")
 
 
 def with_own_name(probe, name, resolved, own, can_bind):

@@ -13,8 +13,8 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.services.daemo
 from ansible_collections.spark_ha.standalone.plugins.module_utils.services.unit_rules import loopback_reason, quorum_ports
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import tcp_probe
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import network_probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, judge
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, evaluate_health
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render_report
 
 CLUSTER = Cluster("lab", "sparkd", "4.3.0", "ZOOKEEPER", "spark://a:7077")
 ALL = frozenset({"zookeeper", "spark_masters", "spark_workers"})
@@ -35,7 +35,7 @@ def host(name: str, names: Any = None, bound: Any = None, connects: bool = False
 
 
 def found(*hosts: Host) -> list[tuple[str, str, str]]:
-    return [(item["code"], item["host"], item["message"]) for item in judge(CLUSTER, hosts)["problems"] if item["code"] in CODES]
+    return [(item["code"], item["host"], item["message"]) for item in evaluate_health(CLUSTER, hosts)["problems"] if item["code"] in CODES]
 
 
 LOOPBACK = {"names": {"a": ["127.0.1.1"]}, "bound": {"3888": ["127.0.1.1"], "4000": ["::ffff:127.0.1.1"]}}
@@ -100,21 +100,23 @@ def test_the_number_of_lookups_is_linear() -> None:
 
 
 def test_different_pythons_are_only_a_warning() -> None:
-    same, mixed = (judge(CLUSTER, [host("a", python="3.11"), host("b", python=other)]) for other in ("3.11", "3.13"))
+    same, mixed = (evaluate_health(CLUSTER, [host("a", python="3.11"), host("b", python=other)]) for other in ("3.11", "3.13"))
     assert not same["warnings"] and mixed["problems"] == same["problems"]
-    assert "Warning: the hosts have different Python versions (3.11 on a; 3.13 on b)" in render(mixed)
+    assert "Warning: the hosts have different Python versions (3.11 on a; 3.13 on b)" in render_report(mixed)
 
 
 def test_extra_pythons_are_listed_with_their_patch_versions():
     installed = {"a": "3.12.4", "b": "3.12.9", "c": ""}
-    text = render(judge(CLUSTER, [host(name, extra_pythons={"3.12": version}) for name, version in installed.items()]))
+    text = render_report(evaluate_health(CLUSTER, [host(name, extra_pythons={"3.12": version}) for name, version in installed.items()]))
     assert "Note: Python 3.12.4 of python_extra_versions is installed on a\nNote: Python 3.12.9 " in text
     assert "Warning: Python 3.12 of python_extra_versions is missing or does not run on c." in text
 
 
 def test_different_and_replaced_javas_are_only_warnings():
-    before = judge(CLUSTER, [host("a", java="21"), host("b", java="21")])
-    after = judge(CLUSTER, [host("a", java="21", replaced_java=["zookeeper.service", "spark-connect.service"]), host("b", java="25")])
+    before = evaluate_health(CLUSTER, [host("a", java="21"), host("b", java="21")])
+    after = evaluate_health(
+        CLUSTER, [host("a", java="21", replaced_java=["zookeeper.service", "spark-connect.service"]), host("b", java="25")]
+    )
     assert not before["warnings"] and after["problems"] == before["problems"]
     connect, versions, zookeeper = after["warnings"]
     assert "different Java versions (21 on a; 25 on b)" in versions
@@ -149,9 +151,9 @@ def test_names_with_changed_lines_are_also_resolved(monkeypatch: pytest.MonkeyPa
         network_probe.SAVED: '{"lines": ["10.0.0.1 a", "10.0.0.2 b", "10.0.0.3 c", "10.0.0.4 d"]}',
         "/etc/hosts": "10.9.9.9 b\n10.0.0.1 a\n10.0.0.2 b\n10.0.0.3 c\n",
     }
-    monkeypatch.setattr(network_probe, "_read", lambda path: files.get(path, ""))
-    monkeypatch.setattr(network_probe, "look_up", lambda *_: {})
-    assert set(network_probe.probe("a", ["m:8080"], 30)["names"]) == {"a", "b", "d", "m"}
+    monkeypatch.setattr(network_probe, "_read_text_or_empty", lambda path: files.get(path, ""))
+    monkeypatch.setattr(network_probe, "resolve_and_test_name", lambda *_: {})
+    assert set(network_probe.probe_names_and_listeners("a", ["m:8080"], 30)["names"]) == {"a", "b", "d", "m"}
 
 
 def test_a_daemon_on_loopback_is_restarted_once_its_name_is_repaired() -> None:

@@ -7,11 +7,11 @@ from status_samples import GROUPS, SHARED, probes
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import TITLES, VERSIONS_FILE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, judge
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Host, evaluate_health
 
 
 def report(**changes):
-    return judge(SHARED, [Host(name, GROUPS[name], probe | changes.get(name, {})) for name, probe in probes().items()])
+    return evaluate_health(SHARED, [Host(name, GROUPS[name], probe | changes.get(name, {})) for name, probe in probes().items()])
 
 
 @pytest.mark.parametrize("stale", GROUPS)
@@ -22,7 +22,7 @@ def test_a_host_with_an_older_secret_is_named(tmp_path, stale, secret):
         path = tmp_path / host / VERSIONS_FILE
         path.parent.mkdir(parents=True)
         path.write_text(json.dumps(dict.fromkeys(TITLES, 0) | ({} if host == stale else {secret: 7})))
-        changes[host] = {"secret_versions": security_probe.secret_versions(str(tmp_path / host))}
+        changes[host] = {"secret_versions": security_probe.read_secret_versions(str(tmp_path / host))}
     added = set(report(**changes)["warnings"]) - set(report()["warnings"])
     assert added == {f"{stale} missed a change of {TITLES[secret]}. Run ansible-playbook site.yml"}
 
@@ -49,7 +49,7 @@ def test_a_master_with_a_retired_cluster_secret_needs_a_deployment():
 def test_an_unfinished_rotation_is_named(tmp_path):
     (tmp_path / VERSIONS_FILE).parent.mkdir()
     (tmp_path / VERSIONS_FILE).write_text(json.dumps({"cluster": 1, "rotating": 2}))
-    (warning,) = set(report(b={"rotation_unfinished": security_probe.rotation_unfinished(str(tmp_path))})["warnings"]) - set(
+    (warning,) = set(report(b={"rotation_unfinished": security_probe.is_rotation_unfinished(str(tmp_path))})["warnings"]) - set(
         report()["warnings"]
     )
     assert warning.startswith("a rotation of the cluster secret is unfinished on b")

@@ -16,8 +16,8 @@ from tls_servers import mutual_context, serve, write_access
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.probes import pages
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import security_probe
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, judge
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, evaluate_health
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text import render_report
 from sparkd.util.tls import server_context
 
 DAY = 86400
@@ -37,7 +37,9 @@ def report(cluster: Cluster = SECURE, days_left: float = 400, **changes: Any) ->
         "certificates": CERTIFICATES,
         **changes,
     }
-    return judge(cluster, [Host("a", frozenset({"spark_masters", "spark_workers", "spark_history"}), probe)], EXPIRY - days_left * DAY)
+    return evaluate_health(
+        cluster, [Host("a", frozenset({"spark_masters", "spark_workers", "spark_history"}), probe)], EXPIRY - days_left * DAY
+    )
 
 
 def urls(result: dict[str, Any]) -> list[str | None]:
@@ -50,8 +52,8 @@ def test_workers_and_the_history_server_are_linked_through_the_leader() -> None:
 
 
 def test_the_table_explains_the_login() -> None:
-    assert "Log in at https://a:8080 as admin\n  Password: ansible a -b -a 'cat /admin.password'" in render(report())
-    own_users = render(report(replace(SECURE, password_file="")))
+    assert "Log in at https://a:8080 as admin\n  Password: ansible a -b -a 'cat /admin.password'" in render_report(report())
+    own_users = render_report(report(replace(SECURE, password_file="")))
     assert "as a user from spark_web_users" in own_users and "Password" not in own_users
 
 
@@ -94,7 +96,7 @@ def test_the_probe_finds_unprotected_web_services(tmp_path: Path, monkeypatch: p
         serve(b"{}", mutual_context(ca)) as history,
     ):
         ports = {"master": master.port, "rest": rest.port, "worker": str(worker.port), "history": history.port, "zookeeper": 0}
-        found = security_probe.exposed("127.0.0.1", ports, 30)
+        found = security_probe.find_unprotected_services("127.0.0.1", ports, 30)
     assert {one["service"]: one["exposure"] for one in found} == {"rest": "unauthenticated", "worker": "unencrypted"}
 
 
@@ -102,7 +104,7 @@ def test_the_probe_finds_a_plain_zookeeper_server(tmp_path: Path, monkeypatch: p
     ca = Authority(tmp_path)
     monkeypatch.setattr(pages, "ACCESS_DIR", write_access(tmp_path / "access", ca))
     with serve(b"", mutual_context(ca)) as encrypted:
-        assert security_probe.zookeeper_exposure("127.0.0.1", encrypted.port, 30) == ""
+        assert security_probe.probe_zookeeper_encryption("127.0.0.1", encrypted.port, 30) == ""
     with socket.create_server(("127.0.0.1", 0)) as server:
 
         def respond() -> None:
@@ -112,20 +114,20 @@ def test_the_probe_finds_a_plain_zookeeper_server(tmp_path: Path, monkeypatch: p
                         connection.sendall(b"Zookeeper version: 3.9.5\n")
 
         threading.Thread(target=respond, daemon=True).start()
-        assert security_probe.zookeeper_exposure("127.0.0.1", server.getsockname()[1], 30) == "unencrypted"
+        assert security_probe.probe_zookeeper_encryption("127.0.0.1", server.getsockname()[1], 30) == "unencrypted"
 
 
 def test_the_expiry_file_is_optional(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(security_probe, "EXPIRY_FILE", tmp_path / "expiry.json")
-    assert security_probe.certificates() == []
+    assert security_probe.read_certificate_expiries() == []
     (tmp_path / "expiry.json").write_text(json.dumps({"certificates": CERTIFICATES}))
-    assert security_probe.certificates() == CERTIFICATES
+    assert security_probe.read_certificate_expiries() == CERTIFICATES
 
 
 def test_an_unfinished_switch_is_the_only_problem() -> None:
     result = report(master={"web_url": "https://a:8080"}, worker={}, switching=True, outdated=["zookeeper.service"])
     assert [problem["code"] for problem in result["problems"]] == ["switch_unfinished"] and not result["warnings"]
-    assert "site.yml" in result["problems"][0]["fix"] and "start.yml" not in render(result)
+    assert "site.yml" in result["problems"][0]["fix"] and "start.yml" not in render_report(result)
 
 
 def test_pending_restarts_and_new_credentials_are_warnings() -> None:
@@ -135,18 +137,18 @@ def test_pending_restarts_and_new_credentials_are_warnings() -> None:
 
 def test_secrets_of_the_open_cluster_are_reported_until_they_are_invalid(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(security_probe, "OPEN_SECRETS_FILE", tmp_path / security_probe.OPEN_SECRETS_FILE.name)
-    assert security_probe.unrotated(0) == []
+    assert security_probe.find_unrotated_secrets(0) == []
     # Release 0.7.0 turned security on with the open cluster's secrets, and recorded their digests.
     files = {"cluster": "cluster.secret", "rest": "rest.keys", "zookeeper": "zookeeper.secret"}
     for name, file in files.items():
         (tmp_path / file).write_text(f"old-{name}\n")
     security_probe.OPEN_SECRETS_FILE.write_text(json.dumps({name: hashlib.sha256(f"old-{name}".encode()).hexdigest() for name in files}))
-    assert security_probe.unrotated(0) == ["cluster", "rest", "zookeeper"]
-    (warning,) = report(unrotated=security_probe.unrotated(0))["warnings"]
+    assert security_probe.find_unrotated_secrets(0) == ["cluster", "rest", "zookeeper"]
+    (warning,) = report(unrotated=security_probe.find_unrotated_secrets(0))["warnings"]
     assert "sparkd_rotate=rest,cluster" in warning
     (tmp_path / "cluster.secret").write_text("new-cluster\n")
     (tmp_path / "rest.keys").write_text("new-rest\nold-rest 60\n")
-    assert (security_probe.unrotated(59), security_probe.unrotated(61)) == (["rest", "zookeeper"], ["zookeeper"])
+    assert (security_probe.find_unrotated_secrets(59), security_probe.find_unrotated_secrets(61)) == (["rest", "zookeeper"], ["zookeeper"])
     for tls in (False, True):
         cluster = replace(SECURE, recovery_mode="ZOOKEEPER", zookeeper_tls=tls)
         assert len(report(cluster, unrotated=["zookeeper"])["warnings"]) == (0 if tls else 1)
@@ -157,8 +159,8 @@ def test_a_missing_security_variable_is_named():
     host = Host(
         "a", frozenset({"spark_masters"}), {"master": {"web_url": "http://a:8080", "error": "HTTP 400"}, "certificates": certificates}
     )
-    assert "variable_missing" not in [problem["code"] for problem in judge(SECURE, [host])["problems"]]
-    result = judge(SECURE, [replace(host, unset=frozenset({"cluster_secure", "spark_separate_users"}))])
+    assert "variable_missing" not in [problem["code"] for problem in evaluate_health(SECURE, [host])["problems"]]
+    result = evaluate_health(SECURE, [replace(host, unset=frozenset({"cluster_secure", "spark_separate_users"}))])
     assert "spark_separate_users is not set" in result["verdict"]
     assert "master_down" in [problem["code"] for problem in result["problems"]]
 
@@ -176,9 +178,9 @@ def test_a_missing_security_variable_is_named():
 def test_an_open_cluster_without_the_variable_gets_only_the_choices(unset, load, certificates, needs_choice):
     units = {"spark-master.service": {"load": load, "active": "inactive", "sub": "dead"}}
     probe = {"master": {"web_url": "https://a:8080", "error": "no TLS"}, "certificates": certificates, "units": units}
-    result = judge(SECURE, [Host("a", frozenset({"spark_masters"}), probe, unset=frozenset(unset))])
+    result = evaluate_health(SECURE, [Host("a", frozenset({"spark_masters"}), probe, unset=frozenset(unset))])
     problems = result["problems"]
-    assert ("the deployed cluster is open" in render(result)) == needs_choice
+    assert ("the deployed cluster is open" in render_report(result)) == needs_choice
     assert ([problem["code"] for problem in problems] == ["variable_missing"]) == needs_choice
     assert ("cluster_secure: false" in problems[0]["fix"] and "cluster_secure: true" in problems[0]["fix"]) == needs_choice
 
@@ -186,5 +188,5 @@ def test_an_open_cluster_without_the_variable_gets_only_the_choices(unset, load,
 def test_the_table_says_that_a_cluster_is_open_without_making_it_unhealthy() -> None:
     open_cluster = report(replace(SECURE, secure=False))
     assert open_cluster["healthy"]
-    assert "Security: the cluster is open" in render(open_cluster)
-    assert "is open" not in render(report())
+    assert "Security: the cluster is open" in render_report(open_cluster)
+    assert "is open" not in render_report(report())

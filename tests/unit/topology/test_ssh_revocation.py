@@ -28,7 +28,7 @@ def test_a_key_is_accepted_only_from_the_current_addresses_of_its_host() -> None
 
 
 def test_the_sources_are_loopback_and_all_stable_addresses(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(ssh_user_key, "own_addresses", lambda: ["10.0.0.1", "192.0.2.1"])
+    monkeypatch.setattr(ssh_user_key, "read_own_addresses", lambda: ["10.0.0.1", "192.0.2.1"])
     lines = [("20010db8", "1", "00 80"), ("20010db8", "2", "00 01"), ("fe800000", "3", "20 80")]
     (tmp_path / "if_inet6").write_text("".join(f"{start}{end:0>24} 02 40 {kind} eth0\n" for start, end, kind in lines))
     assert ssh_user_key.source_addresses(tmp_path / "if_inet6") == ["127.0.0.1", "::1", "10.0.0.1", "192.0.2.1", "2001:db8::1"]

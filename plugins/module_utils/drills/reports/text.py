@@ -8,7 +8,7 @@ from typing import Any
 
 from ansible_collections.spark_ha.standalone.plugins.module_utils.drills.reports import document as reports
 from ansible_collections.spark_ha.standalone.plugins.module_utils.formatting import one_line
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text_table import table
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.text_table import format_table
 
 #: The report mentions CPU contention if processes waited for a CPU for at least this fraction of the time.
 SHORT = 0.5
@@ -117,7 +117,7 @@ def series_table(
 
 def _table(header: Sequence[str], rows: Sequence[Sequence[str]], right: frozenset[int] = frozenset()) -> list[str]:
     """Return the lines of a table, with each cell reduced to one printable line."""
-    return list(table(header, [[one_line(cell) for cell in row] for row in rows], right))
+    return list(format_table(header, [[one_line(cell) for cell in row] for row in rows], right))
 
 
 def _row(report: Mapping[str, Any]) -> tuple[str, ...]:

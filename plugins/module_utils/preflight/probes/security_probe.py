@@ -16,7 +16,7 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils import untrust
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.access.secret_versions import VERSIONS_FILE
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.facts import InstalledCertificate, SecurityFacts
 from ansible_collections.spark_ha.standalone.plugins.module_utils.preflight.schema.request import SecurityRequest
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security_probe import SWITCH_MARKER, certificates
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.security_probe import SWITCH_MARKER, read_certificate_expiries
 
 MARKER = SWITCH_MARKER
 #: Only the hosts of a secure cluster have this file.
@@ -56,7 +56,7 @@ def probe(request: SecurityRequest, root: Path = Path("/")) -> SecurityFacts:
         "services": services,
         "secure": exists(WEB_CA),
         "users": "spark.sparkd.separateUsers=true" in read(f"{conf_dir}/spark-env.sh"),
-        "certificates": cast(list[InstalledCertificate], certificates(root)),
+        "certificates": cast(list[InstalledCertificate], read_certificate_expiries(root)),
         "user_files": exists(f"{conf_dir}/users"),
         "unfinished": exists(MARKER),
         "separating": "separate users" in read(MARKER),

@@ -7,34 +7,34 @@ from collections.abc import Sequence
 from ansible_collections.spark_ha.standalone.plugins.module_utils.service_definitions import AUXILIARY, SERVICES, Service
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status import faults
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import (
-    log_command,
-    start_advice,
+    format_log_command,
+    suggest_fix_for_down_service,
 )
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import ClusterView, Findings, Host
 
 
-def check_services(view: ClusterView, findings: Findings) -> None:
+def check_auxiliary_services(view: ClusterView, findings: Findings) -> None:
     """Record the auxiliary services that are not running."""
     for service in AUXILIARY:
-        _check_main_unit(view.hosts, findings, service)
+        _check_main_unit_is_active(view.evaluated_hosts, findings, service)
 
 
-def _check_main_unit(hosts: Sequence[Host], findings: Findings, service: Service) -> None:
+def _check_main_unit_is_active(hosts: Sequence[Host], findings: Findings, service: Service) -> None:
     """Record the hosts on which a service's main unit is not active."""
     what = "external shuffle service" if service.name == "shuffle" else service.title
     for host in hosts:
-        unit = host.units.get(service.unit)
+        unit = host.unit_states.get(service.unit)
         if unit and unit["active"] != "active":
             message = f"the {what} on {host.name} is not running ({host.describe_unit(service.unit)})"
-            fix = start_advice(host, service.unit.removesuffix(".service"))
-            findings.add_problem(f"{service.name}_down", host.name, message, fix, faults.service_faults(host, service))
+            fix = suggest_fix_for_down_service(host, service.unit.removesuffix(".service"))
+            findings.add_problem(f"{service.name}_down", host.name, message, fix, faults.faults_explaining_service_outage(host, service))
 
 
 def check_event_logs(view: ClusterView, findings: Findings) -> None:
     """Record the hosts on which applications cannot write event logs."""
     directory = view.cluster.event_log_dir
-    for host in view.hosts:
-        event_log = host.part("event_log")
+    for host in view.evaluated_hosts:
+        event_log = host.probe_section("event_log")
         if not event_log:
             continue
         mounted = event_log["here"]
@@ -52,21 +52,21 @@ def check_event_logs(view: ClusterView, findings: Findings) -> None:
             findings.notes.append(f"event logs are off on {host.name} although {directory} is mounted; run site.yml to enable them")
 
 
-def check_connect(view: ClusterView, findings: Findings) -> None:
+def check_connect_servers(view: ClusterView, findings: Findings) -> None:
     """Record the Connect servers that cannot open a session, or that do not require the token of a secure cluster."""
-    for host in view.hosts:
-        server = host.part("connect")
-        if host.units.get("spark-connect.service", {}).get("active") != "active":
+    for host in view.evaluated_hosts:
+        server = host.probe_section("connect")
+        if host.unit_states.get("spark-connect.service", {}).get("active") != "active":
             continue
-        explained_by = faults.service_faults(host, SERVICES["connect"])
-        if host.units.get("spark-connect-tls.service", {}).get("active", "active") != "active":
+        explained_by = faults.faults_explaining_service_outage(host, SERVICES["connect"])
+        if host.unit_states.get("spark-connect-tls.service", {}).get("active", "active") != "active":
             message = f"the Connect server's TLS proxy on {host.name} is not running ({host.describe_unit('spark-connect-tls.service')})"
-            log = log_command(host, "spark-connect-tls")
+            log = format_log_command(host, "spark-connect-tls")
             fix = f"run: ansible {host.name} -b -a 'systemctl start spark-connect-tls'; check the log: {log}"
             findings.add_problem("connect_not_ready", host.name, message, fix, explained_by)
         elif server.get("error"):
             message = f"the Connect server on {host.name} cannot open a session: {server['error']}"
-            findings.add_problem("connect_not_ready", host.name, message, start_advice(host, "spark-connect"), explained_by)
+            findings.add_problem("connect_not_ready", host.name, message, suggest_fix_for_down_service(host, "spark-connect"), explained_by)
         elif server.get("open"):
             message = f"cluster_secure is true, but the Connect server on {host.name} accepts unauthenticated requests"
             findings.add_problem("not_secure", host.name, message, "run ansible-playbook site.yml")

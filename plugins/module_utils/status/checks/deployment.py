@@ -15,10 +15,10 @@ from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model i
 NOT_AT_BOOT = ("disabled", "enabled-runtime", "masked")
 
 
-def check_implementations(view: ClusterView, findings: Findings) -> None:
+def check_daemon_implementations(view: ClusterView, findings: Findings) -> None:
     """Record masters and workers of the wrong daemon implementation, which cannot be part of this cluster."""
-    for host in view.hosts:
-        for name, unit in host.units.items():
+    for host in view.evaluated_hosts:
+        for name, unit in host.unit_states.items():
             kind = unit.get("daemons") or view.cluster.daemons
             if kind != view.cluster.daemons:
                 findings.add_problem(
@@ -29,26 +29,26 @@ def check_implementations(view: ClusterView, findings: Findings) -> None:
                 )
 
 
-def check_enabled(view: ClusterView, findings: Findings) -> None:
+def check_units_start_at_boot(view: ClusterView, findings: Findings) -> None:
     """Record the running services that would not start after a reboot. spark-latchkeeper is exempt, because the master starts it."""
-    for host in view.hosts:
-        for name, unit in host.units.items():
+    for host in view.evaluated_hosts:
+        for name, unit in host.unit_states.items():
             if name != "spark-latchkeeper.service" and unit["active"] == "active" and unit.get("enabled") in NOT_AT_BOOT:
                 message = f"{name} on {host.name} is {unit['enabled']}, so it will not start after a reboot"
                 findings.add_problem("unit_disabled", host.name, message, "run ansible-playbook site.yml to enable the unit")
 
 
-def check_verification(view: ClusterView, findings: Findings) -> None:
+def check_last_verification(view: ClusterView, findings: Findings) -> None:
     """Record the hosts whose last verification by site.yml failed."""
-    for host in view.hosts:
+    for host in view.evaluated_hosts:
         if problems := (host.probe or {}).get("verification"):
             fix = f"{' '.join(problems)}\n    Then verify the host again: ansible-playbook site.yml --tags verify_run"
             findings.add_problem("verification_failed", host.name, f"the last verification of {host.name} failed", fix)
 
 
-def check_records(view: ClusterView, findings: Findings) -> None:
+def check_deployment_records(view: ClusterView, findings: Findings) -> None:
     """Warn about the hosts that missed a change, and about the hosts whose deployment record is stale."""
-    deployments = {name: probe["deployment"] for name, probe in view.probes.items() if "deployment" in probe}
+    deployments = {name: probe["deployment"] for name, probe in view.probe_results.items() if "deployment" in probe}
     newest = newest_change(deployments.values())
     stale = [name for name, deployment in deployments.items() if deployment["stale"]]
     missed = [name for name, deployment in deployments.items() if name not in stale and has_missed(name, deployment["record"], newest)]
@@ -61,14 +61,14 @@ def check_records(view: ClusterView, findings: Findings) -> None:
         )
 
 
-def check_versions(view: ClusterView, findings: Findings) -> None:
+def check_python_and_java_versions(view: ClusterView, findings: Findings) -> None:
     """Warn if hosts have different versions of Python or Java.
 
     This does not make the cluster unhealthy, because operating systems are upgraded host by host.
     """
     for runtime, effect in MIXED_VERSION_EFFECTS.items():
         versions: dict[str, list[str]] = {}
-        for name, probe in view.probes.items():
+        for name, probe in view.probe_results.items():
             if probe.get(runtime):
                 versions.setdefault(probe[runtime], []).append(name)
         if len(versions) > 1:
@@ -82,7 +82,7 @@ def check_versions(view: ClusterView, findings: Findings) -> None:
 def check_extra_pythons(view: ClusterView, findings: Findings) -> None:
     """Report the patch versions of python_extra_versions, and warn about hosts on which a version does not run."""
     hosts: dict[tuple[str, str], list[str]] = {}
-    for name, probe in view.probes.items():
+    for name, probe in view.probe_results.items():
         for version, full_version in probe.get("extra_pythons", {}).items():
             hosts.setdefault((version, full_version), []).append(name)
     for (version, full_version), names in sorted(hosts.items()):
@@ -97,7 +97,7 @@ def check_extra_pythons(view: ClusterView, findings: Findings) -> None:
 
 def check_replaced_java(view: ClusterView, findings: Findings) -> None:
     """Warn about each service that started before its Java was updated."""
-    for unit, names in _hosts_by_unit(view.probes, "replaced_java").items():
+    for unit, names in _group_hosts_by_unit(view.probe_results, "replaced_java").items():
         sentences = (
             f"{unit} on {abbreviate_list(names)} still runs a Java that has been replaced.",
             restart_effect(unit),
@@ -108,7 +108,7 @@ def check_replaced_java(view: ClusterView, findings: Findings) -> None:
 
 def check_class_archives(view: ClusterView, findings: Findings) -> None:
     """Warn about the hosts whose class data archive is stale."""
-    stale = [name for name, probe in view.probes.items() if probe.get("stale_archive")]
+    stale = [name for name, probe in view.probe_results.items() if probe.get("stale_archive")]
     if stale:
         findings.warnings.append(
             f"jobs start more slowly on {abbreviate_list(stale)}, because Java or Spark's jars have changed since the class data archive "
@@ -118,13 +118,13 @@ def check_class_archives(view: ClusterView, findings: Findings) -> None:
 
 def check_pending_restarts(view: ClusterView, findings: Findings) -> None:
     """Warn about the services that started before their configuration changed."""
-    outdated = _hosts_by_unit(view.probes, "outdated")
+    outdated = _group_hosts_by_unit(view.probe_results, "outdated")
     if outdated:
         listing = "; ".join(f"{unit} on {abbreviate_list(names)}" for unit, names in outdated.items())
         findings.warnings.append(f"restarts are pending, because the configuration has changed: {listing}. Run ansible-playbook site.yml")
 
 
-def _hosts_by_unit(probes: Mapping[str, Mapping[str, Any]], key: str) -> dict[str, list[str]]:
+def _group_hosts_by_unit(probes: Mapping[str, Mapping[str, Any]], key: str) -> dict[str, list[str]]:
     """Return the hosts whose probe lists each unit under `key`."""
     hosts: dict[str, list[str]] = {}
     for name, probe in probes.items():

@@ -23,10 +23,10 @@ def lacks_python(response: Mapping[str, Any]) -> bool:
     return not response.get("unreachable") and (response.get("rc") == 127 or bool(OLD_PYTHON.search(output)))
 
 
-def check_reachable(view: ClusterView, findings: Findings) -> None:
+def check_hosts_reachable(view: ClusterView, findings: Findings) -> None:
     """Record the hosts whose probe failed, unless they are down for maintenance."""
-    for host in view.hosts:
-        if host.probe is not None or view.in_maintenance(host):
+    for host in view.evaluated_hosts:
+        if host.probe is not None or view.is_in_maintenance(host):
             continue
         forget_command = forget_host_key(host.error)
         if host.error == NO_PYTHON:
@@ -52,8 +52,8 @@ def check_network(view: ClusterView, findings: Findings) -> None:
 
 def check_disks(view: ClusterView, findings: Findings) -> None:
     """Warn about disks that are nearly full or not mounted."""
-    for name, probe in view.probes.items():
+    for name, probe in view.probe_results.items():
         findings.warnings += map(str, health.low_disks(name, probe.get("disks", ())))
-    disks = [f"{point} on {name}" for name, probe in view.probes.items() for point in probe.get("missing_disks", ())]
+    disks = [f"{point} on {name}" for name, probe in view.probe_results.items() for point in probe.get("missing_disks", ())]
     if disks:
         findings.warnings.append(f"these disks are not mounted: {abbreviate_list(disks)}. Mount them, and run ansible-playbook site.yml")

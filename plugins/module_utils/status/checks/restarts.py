@@ -7,7 +7,7 @@ import re
 from ansible_collections.spark_ha.standalone.plugins.module_utils import service_definitions as catalogue
 from ansible_collections.spark_ha.standalone.plugins.module_utils.install.settings.key_values import as_variables
 from ansible_collections.spark_ha.standalone.plugins.module_utils.sparkd.shared import causes
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import log_command
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.messages import format_log_command
 from ansible_collections.spark_ha.standalone.plugins.module_utils.status.model import (
     ClusterView,
     Findings,
@@ -25,26 +25,26 @@ _PROCEDURES = (
 )
 
 
-def check_restarts(view: ClusterView, findings: Findings) -> None:
+def check_restart_loops(view: ClusterView, findings: Findings) -> None:
     """Record the services that fail at every start, with their errors."""
     for service in catalogue.SERVICES.values():
-        for host in view.members(service.group):
-            unit = host.units.get(service.unit, {})
-            if not unit.get("restarting") or _responds(host, service):
+        for host in view.hosts_in_group(service.group):
+            unit = host.unit_states.get(service.unit, {})
+            if not unit.get("restarting") or _has_service_started(host, service):
                 continue
             error = as_variables(unit.get("error", ""))
             message = f"the {service.title} on {host.name} keeps restarting ({unit['restarts']} restarts){': ' if error else ''}{error}"
-            log = f"check the log: {log_command(host, service.unit.removesuffix('.service'))}"
+            log = f"check the log: {format_log_command(host, service.unit.removesuffix('.service'))}"
             procedure = next((fix for pattern, fix in _PROCEDURES if re.search(pattern, error)), "fix the cause, and the service starts")
-            fault = causes.restart_fault(host.name, service.unit)
+            fault = causes.restart_loop_fault(host.name, service.unit)
             problem = Problem(f"{service.name}_down", host.name, message, f"{procedure}; {log}", faults=frozenset([fault]))
-            findings.problems.append(problem.as_symptom_of([causes.own_name_fault(host.name)]))
+            findings.problems.append(problem.as_symptom_of([causes.wrong_own_name_fault(host.name)]))
 
 
-def _responds(host: Host, service: catalogue.Service) -> bool:
+def _has_service_started(host: Host, service: catalogue.Service) -> bool:
     """Return whether a service has started. A ZooKeeper server without a quorum has started, although it does not serve."""
     if service is catalogue.ZOOKEEPER:
-        return bool(host.part("zookeeper").get("serving") or host.part("zookeeper").get("looking"))
+        return bool(host.probe_section("zookeeper").get("serving") or host.probe_section("zookeeper").get("looking"))
     if service.name in ("master", "worker", "connect"):
-        return bool(host.part(service.name)) and not host.part(service.name)["error"]
-    return str(host.part("ports").get(service.name)) in host.part("network").get("listeners", {})
+        return bool(host.probe_section(service.name)) and not host.probe_section(service.name)["error"]
+    return str(host.probe_section("ports").get(service.name)) in host.probe_section("network").get("listeners", {})

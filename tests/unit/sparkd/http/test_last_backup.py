@@ -12,7 +12,7 @@ import pytest
 from http_fakes import FakeMaster
 from prometheus_client import generate_latest
 
-from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, judge
+from ansible_collections.spark_ha.standalone.plugins.module_utils.status.rules import Cluster, Host, evaluate_health
 from sparkd.config.loader import load_master
 from sparkd.coordination import backup_directory
 from sparkd.http.monitoring.last_backup import FILE_NAME
@@ -44,7 +44,7 @@ async def test_the_probe_reads_the_recorded_time_from_the_metrics(tmp_path: Path
 def test_an_old_backup_is_only_a_warning(ages: list[int], limit: int, warnings: int) -> None:
     def report(probes: list[dict]) -> dict:
         hosts = [Host(f"h{number}", frozenset(), {"address": "h", **probe}) for number, probe in enumerate(probes)]
-        return judge(Cluster("c", "sparkd", "4.3.0", "NONE", "spark://h"), hosts, NOW_S)
+        return evaluate_health(Cluster("c", "sparkd", "4.3.0", "NONE", "spark://h"), hosts, NOW_S)
 
     found = report([{"last_backup": {"timestamp": NOW_S - age * DAY_S, "max_age": limit * DAY_S}} for age in ages])
     assert len(found["warnings"]) == warnings
