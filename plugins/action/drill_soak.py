@@ -25,11 +25,11 @@ class ActionModule(DocumentedAction):
 
     def execute(self, args: dict[str, Any], variables: dict[str, Any]) -> dict[str, Any]:  # noqa: ARG002
         """Run the method that `state` selects."""
+        methods = {"due": self._due, "aimed": self._aimed, "noted": self._noted}
         try:
-            done: dict[str, Any] = getattr(self, f"_{args['state']}")(args)
+            return methods[args["state"]](args)
         except OSError as error:
             raise AnsibleActionFail(f"drill_reports is not writable: {error}") from error
-        return done
 
     def _due(self, args: Mapping[str, Any]) -> dict[str, Any]:
         """Wait until the fault is due."""

@@ -29,7 +29,8 @@ class ActionModule(HostAction):
         """Run the requested step."""
         self.root = self.variables["cluster_packages_dir"]
         self.host = Provisioner(self, self.task_vars, self.result, self._task.check_mode)
-        getattr(self, f"_{documented_arguments(self)['step']}")()
+        methods = {"install": self._install, "prune": self._prune}
+        methods[documented_arguments(self)["step"]]()
 
     def _install(self) -> None:
         probe = self.task_vars["__spark_environments"]

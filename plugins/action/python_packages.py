@@ -26,8 +26,14 @@ class ActionModule(HostAction):
         """Run the requested step."""
         self.root = self.variables["cluster_packages_dir"]
         self.extra_versions = python_extras.versions(self.variables["python_extra_versions"])
+        methods = {
+            "plan": self._plan,
+            "install": self._install,
+            "activate": self._activate,
+            "select": self._select,
+        }
         try:
-            getattr(self, f"_{documented_arguments(self)['step']}")()
+            methods[documented_arguments(self)["step"]]()
         except (TreeError, OSError) as error:
             raise ValueError(f"spark_python_packages: {error}") from None
 

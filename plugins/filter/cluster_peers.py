@@ -176,5 +176,11 @@ class FilterModule:
 
     def filters(self) -> dict[str, Any]:
         """Return the filters by name."""
-        functions = (spark_hosts, cluster_peers, cluster_topology, worker_lines, ssh_peers_json, first_login_hosts)
-        return {function.__name__: function for function in functions}
+        return {
+            "spark_hosts": spark_hosts,
+            "cluster_peers": cluster_peers,
+            "cluster_topology": cluster_topology,
+            "worker_lines": worker_lines,
+            "ssh_peers_json": ssh_peers_json,
+            "first_login_hosts": first_login_hosts,
+        }

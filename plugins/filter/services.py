@@ -56,5 +56,10 @@ class FilterModule:
 
     def filters(self) -> dict[str, Any]:
         """Return the filters by name."""
-        functions = (service_groups, service_moved_masters, service_reboot_order, service_removed_masters, service_switch)
-        return {function.__name__: function for function in functions}
+        return {
+            "service_groups": service_groups,
+            "service_moved_masters": service_moved_masters,
+            "service_reboot_order": service_reboot_order,
+            "service_removed_masters": service_removed_masters,
+            "service_switch": service_switch,
+        }

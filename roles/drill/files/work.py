@@ -333,6 +333,18 @@ def parser() -> argparse.ArgumentParser:
     return options
 
 
+#: The method that runs each subcommand.
+COMMANDS = {
+    "queue": Work.queue,
+    "release": Work.release,
+    "free": Work.free,
+    "supervise": Work.supervise,
+    "outage": Work.outage,
+    "listing": Work.listing,
+    "wait": Work.wait,
+}
+
+
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command; return its exit code."""
     options_of = parser()
@@ -353,7 +365,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if new:
             log.begin()
         try:
-            getattr(Work(options, log, client), options.command)()
+            COMMANDS[options.command](Work(options, log, client))
         except Failure as problem:
             log.write({"kind": "failure", "command": options.command, "at": now(), "error": str(problem)[:500]})
             print(f"{options.command}: {problem}", file=sys.stderr)

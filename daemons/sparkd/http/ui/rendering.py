@@ -104,14 +104,23 @@ class Pages:
             trim_blocks=True,
             lstrip_blocks=True,
         )
-        environment.filters.update(
-            {
-                name: getattr(ui_format, name)
-                for name in ("tone", "span", "exact", "iso", "memory", "size", "safe_url", "shorten", "weekday")
-            }
-            | {"exit_words": ui_views.exit_words, "user_of": user_of, "split_options": ui_format.split_options}
-            | {"elide": ui_format.elide, "minute": ui_format.minute, "sentence": ui_format.sentence}
-        )
+        environment.filters |= {
+            "tone": ui_format.tone,
+            "span": ui_format.span,
+            "exact": ui_format.exact,
+            "iso": ui_format.iso,
+            "memory": ui_format.memory,
+            "size": ui_format.size,
+            "safe_url": ui_format.safe_url,
+            "shorten": ui_format.shorten,
+            "weekday": ui_format.weekday,
+            "split_options": ui_format.split_options,
+            "elide": ui_format.elide,
+            "minute": ui_format.minute,
+            "sentence": ui_format.sentence,
+            "exit_words": ui_views.exit_words,
+            "user_of": user_of,
+        }
         environment.globals.update(
             percent=ui_format.percent,
             ago=ui_format.ago,

@@ -42,8 +42,18 @@ def _templates() -> Environment:
         trim_blocks=True,
         lstrip_blocks=True,
     )
-    filters: dict[str, Callable[..., Any]] = {name: getattr(words, name) for name in ("seconds", "signed", "figure", "number", "day")}
-    environment.filters |= {**filters, "upto": upto, "px": px, "bound": report_text.bound, "kind": lambda name: KINDS.get(name, name)}
+    filters: dict[str, Callable[..., Any]] = {
+        "seconds": words.seconds,
+        "signed": words.signed,
+        "figure": words.figure,
+        "number": words.number,
+        "day": words.day,
+        "upto": upto,
+        "px": px,
+        "bound": report_text.bound,
+        "kind": lambda name: KINDS.get(name, name),
+    }
+    environment.filters |= filters
     return environment
 
 
